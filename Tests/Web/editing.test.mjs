@@ -32,7 +32,7 @@ test("cursors follow the text, and undo takes back only one's own change", async
     assert.deepEqual([world.text, ada.shown, ben.shown, ada.state, ben.state], ["2ab", "2ab", "2ab", "saved", "saved"]);
 });
 
-test("a save is announced before the file's details are read", async () => {
+test("a save is reported before the file's details are read", async () => {
     const {world, ada, ben} = await open("");
     ada.updateFile = () => new Promise(resolve => world.after(10_000, resolve));
     ben.type("b");

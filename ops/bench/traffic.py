@@ -250,7 +250,7 @@ class Client:
 
 
 class Listener:
-    """A WebSocket (RFC 6455) on which Holdfast announces changes. `changed` collects their folders' IDs."""
+    """A WebSocket (RFC 6455) on which Holdfast reports changes. `changed` collects their folders' IDs."""
 
     def __init__(self, traffic, session):
         self.traffic, self.received, self.changed, self.waiters = traffic, b"", set(), []

@@ -121,7 +121,7 @@ def print_stages(runner, seconds):
     print(f"\n{'stage':28}{'wall':>7}{'processor':>11}{'tests':>7}")
     for stage in runner.stages:
         results = runner.results[stage].values()
-        outcome = runner.outcomes.get(stage, "interrupted" if stage in runner.announced else "not run")
+        outcome = runner.outcomes.get(stage, "interrupted" if stage in runner.begun else "not run")
         count = sum(result.test_count for result in results)
         print(f"{stage.name:16}{outcome:12}{wall_seconds(results):5.0f} s{sum(r.cpu_seconds for r in results):9.0f} s"
               f"{count or '':7}".rstrip())

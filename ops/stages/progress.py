@@ -1,4 +1,4 @@
-"""Shows that a check is advancing, between the lines that announce its stages."""
+"""Shows that a check is advancing, between the lines that name its stages."""
 
 import contextlib
 import re

@@ -87,7 +87,7 @@ class Runner:
         self.outcomes = {}
         self.queues = {}
         self.running = {}
-        self.announced = set()
+        self.begun = set()
         self.is_interrupted = False
         self.progress = Progress()
         # Browsers and nodes that outlive their parents are charged to the foreground job.
@@ -149,15 +149,15 @@ class Runner:
         if not queue and all(other is not stage for other, *_ in self.running.values()):
             passed = all(result.passed for result in self.results[stage].values())
             self.outcomes[stage] = "passed" if passed else "FAILED"
-            is_old = self.results[stage] and stage not in self.announced
+            is_old = self.results[stage] and stage not in self.begun
             self.progress.say(f"== {stage.name} {self.outcomes[stage]}{' earlier' if is_old else ''}")
 
     def log_of(self, stage, job):
         return self.directory / (f"{stage.name}/{job.name}.log" if job.name else f"{stage.name}.log")
 
     def start(self, stage, job):
-        if stage not in self.announced:
-            self.announced.add(stage)
+        if stage not in self.begun:
+            self.begun.add(stage)
             self.save(stage)
             self.progress.say(f"== {stage.name}: {stage.summary}")
         log = self.log_of(stage, job)

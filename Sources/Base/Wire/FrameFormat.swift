@@ -18,7 +18,7 @@ public enum FrameKind: UInt8, Sendable, CaseIterable {
     case message = 7
     /// The caller no longer wants the response.
     case cancel = 8
-    /// Flow control: the receiver is ready for the announced body of this call.
+    /// Flow control: the receiver is ready for the declared body of this call.
     case credit = 9
     /// A keepalive.
     case ping = 10

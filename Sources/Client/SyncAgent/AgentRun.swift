@@ -79,9 +79,10 @@ final class AgentRun {
             var arrivals = inbox.take()
             if arrivals.hasRemoteChanged {
                 self.isWatchingRemote = false
-                // If the server has announced a change that the feed already has, usually this
+                // If the server has reported a change that the feed already has, usually this
                 // agent's own, the feed needn't be read again.
-                arrivals.hasRemoteChanged = self.remoteWatcher?.takeAnnounced() != self.feed.change
+                arrivals.hasRemoteChanged =
+                    self.remoteWatcher?.takeNotifiedChange() != self.feed.change
             }
             let start = self.core.begin(
                 arrivals.requests,
@@ -216,7 +217,7 @@ final class AgentRun {
         }
     }
 
-    /// Wakes the loop when the server announces a change, or after `feedInterval` in case it
+    /// Wakes the loop when the server reports a change, or after `feedInterval` in case it
     /// hasn't.
     private func watchRemote(_ group: inout DiscardingTaskGroup) {
         guard let watcher = self.remoteWatcher, !self.isWatchingRemote else { return }

@@ -1,6 +1,6 @@
 import Primitives
 
-/// A burst of deletions and rewrites from the server that is large enough to be announced.
+/// A burst of deletions and rewrites from the server that is large enough to be reported.
 package struct IncomingMassChange: Codable, Equatable, Sendable {
     /// The records in the local trash refer to it by this.
     package let id: String
@@ -66,7 +66,7 @@ struct ChangeBurst {
     /// Returns whether a file is a loose object, a pack or a loose reference of a git repository.
     ///
     /// `git gc` deletes such files by the thousand. If they counted, routine maintenance of a
-    /// synced repository would be announced as a mass change.
+    /// synced repository would be reported as a mass change.
     static func gitPrunes(_ path: String, sizeBytes: UInt64) -> Bool {
         // SHA-1 and SHA-256. A reference has one, and a newline.
         let hashDigits: [UInt64] = [40, 64]

@@ -299,13 +299,13 @@ package final class LocalTrash {
             if record == nil { record = try self.record(id) }
             self.count(id, sizeBytes: file.status.sizeBytes, record)
         }
-        let announced = exchange(&self.massChanges, with: []).count
+        let countBefore = exchange(&self.massChanges, with: []).count
         for name in names where name.hasByteSuffix(".mass") {
             let id = String(name.prefix { $0 != "." })
             self.massChanges += try self.massFile(id).read().suffix(1)
         }
         // What follows an undo is a new burst.
-        if self.massChanges.count < announced { self.burst = ChangeBurst() }
+        if self.massChanges.count < countBefore { self.burst = ChangeBurst() }
         return files
     }
 

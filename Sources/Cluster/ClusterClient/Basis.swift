@@ -10,10 +10,10 @@ import Synchronization
 /// revoked file is still served. So the lookups themselves record it, in the task's `current`
 /// basis:
 ///
-/// - `ClusterClient` notes each result with its `Query.announcements`, the invalidations by which
-///   the group would report a change. An absence, such as "no URL is revoked", is a result too.
+/// - `ClusterClient` notes each result with its `Query.invalidations`, by which the group would
+///   report a change. An absence, such as "no URL is revoked", is a result too.
 /// - A cache notes, for each hit, what the value's load has read, with the time of that load.
-/// - A result without announcements makes the whole record useless, and there is no lease. That is
+/// - A result without invalidations makes the whole record useless, and there is no lease. That is
 ///   the default, so a new kind of lookup can't extend access by accident.
 ///
 /// For example, ben's download URL reads the signing keys (cached 0.8 s ago), his session (cached
@@ -24,14 +24,14 @@ package final class Basis: Sendable {
     @TaskLocal package static var current: Basis?
 
     package struct Read: Sendable {
-        /// The slot whose group announces a change, or `nil` for group 0.
+        /// The slot whose group sends the invalidation, or `nil` for group 0.
         package let slot: Slot?
         package let hash: NameHash
         /// A time before the read began. The result reflects every change up to then.
         package var asOf: Instant
     }
 
-    /// Returns whether a change to any of the reads has been announced since a time.
+    /// Returns whether any of the reads has been invalidated since a time.
     package typealias History = @Sendable ([Read], _ since: Instant) -> Bool
 
     /// No download has as many. An archive, which reads item after item, gets no lease.
@@ -46,7 +46,7 @@ package final class Basis: Sendable {
         (self.began, self.history) = (now, history)
     }
 
-    /// All that was read, or `nil` if a change to any of it might go unannounced.
+    /// All that was read, or `nil` if a change to any of it might cause no invalidation.
     package var reads: [Read]? { self.state.withLock { $0 } }
 
     /// Runs `work`, and records its lookups.
@@ -55,8 +55,8 @@ package final class Basis: Sendable {
     }
 
     /// Records a result that a slot's group has just given.
-    package func note(_ announcements: [Invalidation]?, from slot: Slot?) {
-        self.note(announcements?.map { Read(slot: slot, hash: NameHash($0), asOf: self.began) })
+    package func note(_ invalidations: [Invalidation]?, from slot: Slot?) {
+        self.note(invalidations?.map { Read(slot: slot, hash: NameHash($0), asOf: self.began) })
     }
 
     /// Records the `reads` of another basis.
@@ -75,15 +75,15 @@ package final class Basis: Sendable {
         }
     }
 
-    /// Records that the task depends on something that no group announces, such as a password.
-    package func noteUnannounced() { self.note(nil) }
+    /// Records that the task depends on something that no group invalidates, such as a password.
+    package func noteUntracked() { self.note(nil) }
 
-    /// Runs a lookup of whose result the caller uses only a part, and records the announcements of
+    /// Runs a lookup of whose result the caller uses only a part, and records the invalidations of
     /// that part instead of the lookup's own.
     package static func using<Value>(
-        only announcements: [Invalidation], from slot: Slot?, _ lookup: () async throws -> Value
+        only invalidations: [Invalidation], from slot: Slot?, _ lookup: () async throws -> Value
     ) async rethrows -> Value {
-        Self.current?.note(announcements, from: slot)
+        Self.current?.note(invalidations, from: slot)
         return try await Self.$current.withValue(nil) { try await lookup() }
     }
 }

@@ -276,14 +276,14 @@ extension ClusterClient {
     ) async throws(ClusterError) -> (answer: CatalogAnswer, applied: LogIndex) {
         self.counters.queries.add()
         // A failure says nothing that will stay true, and a replica's own state may lag.
-        var announcements: [Invalidation]?
-        defer { Basis.current?.note(announcements, from: query.slot) }
+        var invalidations: [Invalidation]?
+        defer { Basis.current?.note(invalidations, from: query.slot) }
         let found = try await self.callLeader(
             of: group, QueryRequest(group: group, freshness: freshness, query: query),
             as: CallClass(query), deadline: deadline, ignoringBreaker: freshness == .local,
             cost: { $0?.cost ?? 0 })
         if freshness == .linearizable, Basis.current != nil {
-            announcements = query.announcements(of: found.answer)
+            invalidations = query.invalidations(of: found.answer)
         }
         return (found.answer, found.applied)
     }

@@ -37,10 +37,10 @@ extension ClusterClient {
     func callOwner<Call: LeaderCall>(
         of slot: Slot, as kind: CallClass = .lookups, deadline: Instant,
         each makeCall: (GroupID, _ timeouts: Int) async throws(ClusterError) -> Call,
-        announcements: (Call.Answer) -> [Invalidation]? = { _ in nil }
+        invalidations: (Call.Answer) -> [Invalidation]? = { _ in nil }
     ) async throws(ClusterError) -> Call.Answer {
-        var announced: [Invalidation]?
-        defer { Basis.current?.note(announced, from: slot) }
+        var noted: [Invalidation]?
+        defer { Basis.current?.note(noted, from: slot) }
         while true {
             let group = try await self.owner(of: slot, deadline: deadline)
             func call(timeouts: Int) async throws(ClusterError) -> Call {
@@ -51,7 +51,7 @@ extension ClusterClient {
                 try await self.callLeader(of: group, each: call, deadline: deadline)
             }
             if let answer {
-                announced = announcements(answer)
+                noted = invalidations(answer)
                 return answer
             }
             try await self.slotMoved(deadline: deadline)

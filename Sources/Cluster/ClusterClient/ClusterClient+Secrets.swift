@@ -13,8 +13,8 @@ extension ClusterClient {
     ) async throws(ClusterError) -> (AccessKey, SigV4SigningKey)? {
         let answer = try await self.callOwner(of: accessKey.slot, deadline: deadline) { group, _ in
             SigningKeyRequest(group: group, accessKey: accessKey, scope: scope)
-        } announcements: {
-            if case .found(let key, _) = $0 { self.announcements(of: key) } else { nil }
+        } invalidations: {
+            if case .found(let key, _) = $0 { self.invalidations(of: key) } else { nil }
         }
         return if case .found(let found, let key) = answer { (found, key) } else { nil }
     }
@@ -25,15 +25,15 @@ extension ClusterClient {
     ) async throws(ClusterError) -> SigV2CheckResult {
         try await self.callOwner(of: accessKey.slot, deadline: deadline) { group, _ in
             SigV2CheckRequest(group: group, accessKey: accessKey, text: text, signature: signature)
-        } announcements: {
-            if case .valid(let key) = $0 { self.announcements(of: key) } else { nil }
+        } invalidations: {
+            if case .valid(let key) = $0 { self.invalidations(of: key) } else { nil }
         }
     }
 
-    /// Returns the invalidations that announce a change of the key, or `nil` if none do.
+    /// Returns the invalidations that a change of the key causes, or `nil` if it causes none.
     ///
     /// `callOwner` adds them to the request's `Basis`, which decides what ends its lease.
-    private func announcements(of key: AccessKey) -> [Invalidation]? {
+    private func invalidations(of key: AccessKey) -> [Invalidation]? {
         key.invalidationName.map { [.access($0)] }
     }
 
@@ -44,7 +44,7 @@ extension ClusterClient {
     ) async throws(ClusterError) -> (bucket: Bucket, key: [UInt8])? {
         let answer = try await self.callOwner(of: name.slot, deadline: deadline) { group, _ in
             BucketKeyRequest(group: group, bucket: name)
-        } announcements: { _ in
+        } invalidations: { _ in
             .settings(of: name)
         }
         return if case .found(let bucket, let key) = answer { (bucket, key) } else { nil }

@@ -186,7 +186,7 @@ package final class ClusterClient: Sendable {
     func checkVersion(
         allows command: AnyCommand, in group: GroupID, by deadline: Instant
     ) async throws(ClusterError) {
-        // Nodes that can't reach each other can't confirm, so they may announce their addresses.
+        // Nodes that can't reach each other can't confirm, so they may advertise their addresses.
         let needed = [SetNodeAddress.rules, SetNodeVersion.rules, RaiseClusterVersion.rules]
         guard self.settings.oldestServedVersion > .first,
             !needed.contains(where: { $0.tag == command.rules.tag })
@@ -242,7 +242,7 @@ package final class ClusterClient: Sendable {
         while true {
             do throws(ClusterError) {
                 try await self.refreshTables(by: self.callDeadline)
-                try await self.announceVersion()
+                try await self.reportVersion()
                 if !self.isWaitingForUpgrade { break }
             } catch {
                 await self.refreshFromAnyReplica()
@@ -260,7 +260,7 @@ package final class ClusterClient: Sendable {
                 do throws(ClusterError) {
                     try await self.refreshTables(.leaderLocal, by: self.callDeadline)
                     // A command of the node's previous process may have arrived late.
-                    try await self.announceVersion()
+                    try await self.reportVersion()
                 } catch {
                     self.counters.refreshesFailed.add()
                     await self.refreshFromAnyReplica()
@@ -283,7 +283,7 @@ package final class ClusterClient: Sendable {
     /// Records this node's newest version in group 0, unless the cached table has it already.
     ///
     /// - Throws: `ClusterError.unavailable` if this node can't run at the cluster's version.
-    private func announceVersion() async throws(ClusterError) {
+    private func reportVersion() async throws(ClusterError) {
         guard let supported = self.settings.supportedVersions, let table = self.versions else {
             return
         }

@@ -5,16 +5,16 @@ import Primitives
 /// Adding entries to the global index, and building it.
 ///
 /// An entry's list may be in another group than its row. So a command that changes the row queues
-/// an `IndexNotice`, which the leader delivers later. `announce` and `expedite` add an entry
+/// an `IndexNotice`, which the leader delivers later. `preregister` and `expedite` add an entry
 /// without waiting for that.
 extension ClusterIndex {
-    /// How long a request waits for an announcement that only saves a delay.
+    /// How long a request waits for a preregistration that only saves a delay.
     private static let briefTimeout: Duration = .seconds(1)
 
     /// Adds entries before their rows are written, so that no reader can miss those.
-    package func announce(_ entries: [GlobalEntry]) async throws(ClusterError) {
+    package func preregister(_ entries: [GlobalEntry]) async throws(ClusterError) {
         guard !entries.isEmpty else { return }
-        try await self.send(entries, to: { $0.list.slot }) { AnnounceEntries($0) }
+        try await self.send(entries, to: { $0.list.slot }) { PreregisterEntries($0) }
     }
 
     /// Adds entries after their rows were written, so that the client's next listing has them. It
@@ -22,7 +22,7 @@ extension ClusterIndex {
     package func expedite(_ entries: [GlobalEntry]) async {
         let end = min(self.deadline, self.cluster.environment.now + Self.briefTimeout)
         do throws(ClusterError) {
-            try await self.cluster.index(deadline: end).announce(entries)
+            try await self.cluster.index(deadline: end).preregister(entries)
         } catch {
             // The entries appear once their notices are delivered.
         }

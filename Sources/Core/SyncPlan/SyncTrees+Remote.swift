@@ -205,7 +205,7 @@ extension SyncTrees {
     /// Applies the rules to the items that have had a temporary name since before `time`.
     ///
     /// Such a name can be permanent: a user may choose it, or delete the item in the middle of its
-    /// move while another user edits it. Nothing announces that, so only its age can tell.
+    /// move while another user edits it. Nothing signals that, so only its age can tell.
     @_spi(Testing) public func reviewTemporaryNames(olderThan time: Timestamp) {
         self.walk(.root, on: .remote) { entry in
             guard let name = entry.remote?.place.name, Planner.isTemporary(name: name) else {

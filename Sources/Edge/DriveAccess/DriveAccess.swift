@@ -32,7 +32,7 @@ package final class DriveAccess: Sendable {
     /// The hashes of uploads whose completion had to read them, in case it is repeated.
     let uploadHashes: TTLCache<[UInt8], UploadParts.Hashes>
     /// The inbox of `UserName.everyone`, whose group would otherwise be asked for every user.
-    let announcements: TTLCache<UserName, Inbox>
+    let broadcasts: TTLCache<UserName, Inbox>
     /// The process-wide instance, if this one belongs to a request.
     private let shared: DriveAccess?
     package var environment: any Environment { self.objects.environment }
@@ -52,7 +52,7 @@ package final class DriveAccess: Sendable {
             objects.bodies.settings, objects.environment, logger: logger)
         self.uploadHashes = TTLCache(
             lifetime: .seconds(3_600), maxEntries: 64)
-        self.announcements = TTLCache(lifetime: Self.announcementLifetime, maxEntries: 1)
+        self.broadcasts = TTLCache(lifetime: Self.broadcastLifetime, maxEntries: 1)
         self.watchers = DriveWatchers(objects)
         self.logger = logger
         self.shared = nil
@@ -68,7 +68,7 @@ package final class DriveAccess: Sendable {
         self.traffic = drives.traffic
         self.thumbnails = drives.thumbnails
         self.uploadHashes = drives.uploadHashes
-        self.announcements = drives.announcements
+        self.broadcasts = drives.broadcasts
         self.watchers = drives.watchers
         self.logger = drives.logger
         self.shared = drives.asSystem
@@ -81,7 +81,7 @@ package final class DriveAccess: Sendable {
     /// The deadline for a step of a long operation, such as one file of a copy, that starts now.
     var stepDeadline: Instant { self.environment.now + Self.stepTimeout }
 
-    static let announcementLifetime: Duration = .seconds(1)
+    static let broadcastLifetime: Duration = .seconds(1)
     private static let stepTimeout: Duration = .seconds(30)
 
     /// Runs a query on the group of a drive or user.

@@ -24,9 +24,9 @@ package final class DriveWatchers: Sendable {
         /// The groups that have watches, with a time up to which those have missed nothing.
         var groups: [GroupID: Instant] = [:]
         var isSweeping = false
-        /// The announcements to all users for which listeners were last woken.
-        var announcements: [VersionID] = []
-        var mayHaveAnnouncement = false
+        /// The broadcasts to all users for which listeners were last woken.
+        var broadcasts: [VersionID] = []
+        var mayHaveBroadcast = false
 
         /// Returns the watches in an order that a simulation reproduces.
         func watches(of target: InvalidationTarget) -> [DriveWatch] {
@@ -54,7 +54,7 @@ package final class DriveWatchers: Sendable {
     /// The most topics and groups that one tenant's listeners may watch, counted for each listener.
     /// A topic counts for each item that has it, since the listener stores it as often.
     package static let maxPerTenant = 50_000
-    private static let announcements = InvalidationTarget.name(WatchTopic.announcements.hash)
+    private static let broadcasts = InvalidationTarget.name(WatchTopic.broadcasts.hash)
     /// So many listeners per client loop may arrive, and as many be woken, in each `turnTime`.
     package static let turnsPerLoop = 25
     private static let turnTime: Duration = .milliseconds(25)
@@ -117,8 +117,8 @@ package final class DriveWatchers: Sendable {
         var owners: [Slot: GroupID] = [:]
         for topic in topics {
             var targets = [InvalidationTarget.name(topic.hash)]
-            // Otherwise trouble in the group of the announcements would wake everybody.
-            if targets[0] != Self.announcements {
+            // Otherwise trouble in the group of the broadcasts would wake everybody.
+            if targets[0] != Self.broadcasts {
                 if owners[topic.slot] == nil {
                     let group = try await self.cluster.owner(of: topic.slot, deadline: deadline)
                     owners[topic.slot] = group
@@ -175,10 +175,10 @@ package final class DriveWatchers: Sendable {
 
     private func heard(_ update: InvalidationUpdate, of group: GroupID) {
         let targets = update.targets(in: group)
-        if targets.contains(Self.announcements) || targets.contains(.group(group)) {
-            self.state.withLock { $0.mayHaveAnnouncement = true }
+        if targets.contains(Self.broadcasts) || targets.contains(.group(group)) {
+            self.state.withLock { $0.mayHaveBroadcast = true }
         }
-        self.wake(targets.filter { $0 != Self.announcements })
+        self.wake(targets.filter { $0 != Self.broadcasts })
     }
 
     private func wake(_ targets: [InvalidationTarget]) {
@@ -195,28 +195,28 @@ package final class DriveWatchers: Sendable {
         for (watch, target) in due { watch.changed([target]) }
     }
 
-    /// Wakes the listeners of the announcements if those have really changed. The invalidation
+    /// Wakes the listeners of the broadcasts if those have really changed. The invalidation
     /// alone won't do, since any user can write a key with the same hash.
-    private func checkAnnouncements() async {
-        guard self.state.withLock({ $0.watches[Self.announcements] != nil }) else { return }
+    private func checkBroadcasts() async {
+        guard self.state.withLock({ $0.watches[Self.broadcasts] != nil }) else { return }
         // This keeps their group's stream open.
         if let group = self.cluster.group(owning: UserName.everyone.slot) {
             _ = self.headCache.confirmedTime(of: [group])
         }
-        guard self.state.withLock({ exchange(&$0.mayHaveAnnouncement, with: false) }) else {
+        guard self.state.withLock({ exchange(&$0.mayHaveBroadcast, with: false) }) else {
             return
         }
         let deadline = self.cluster.environment.now + Self.sweepPeriod
         do {
             let result = try await self.cluster.query(InboxQuery(of: .everyone), deadline: deadline)
             let ids = result.found?.entries.map(\.id) ?? []
-            guard self.state.withLock({ exchange(&$0.announcements, with: ids) }) != ids else {
+            guard self.state.withLock({ exchange(&$0.broadcasts, with: ids) }) != ids else {
                 return
             }
             // The clients may ask any edge next, so all cached copies must have expired.
-            try await self.cluster.loop.sleep(for: DriveAccess.announcementLifetime)
-            self.wake([Self.announcements])
-        } catch { self.state.withLock { $0.mayHaveAnnouncement = true } }
+            try await self.cluster.loop.sleep(for: DriveAccess.broadcastLifetime)
+            self.wake([Self.broadcasts])
+        } catch { self.state.withLock { $0.mayHaveBroadcast = true } }
     }
 
     /// Confirms that each group's stream is current, until no watches remain. Silence proves
@@ -233,7 +233,7 @@ package final class DriveWatchers: Sendable {
                 return state.groups.keys.sorted()
             }
             guard !groups.isEmpty else { return }
-            self.cluster.environment.loopRoles.background.spawn { await self.checkAnnouncements() }
+            self.cluster.environment.loopRoles.background.spawn { await self.checkBroadcasts() }
             for group in groups {
                 let confirmed = self.headCache.confirmedTime(of: [group])
                 let now = self.cluster.environment.now

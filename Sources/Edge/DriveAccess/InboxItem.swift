@@ -1,9 +1,9 @@
 import Catalog
 
-/// A notification, with the current state of what it announces.
+/// A notification, with the current state of what it refers to.
 package struct InboxItem: Sendable {
     package let entry: Inbox.Entry
-    /// The state of the share, if the entry announces one.
+    /// The state of the share, if the entry refers to one.
     package let shareState: ShareState?
 
     /// Whether the user has read the entry, or has answered its share on any device.

@@ -7,10 +7,10 @@ import Primitives
 /// An invalidation that wakes a listener.
 ///
 /// A *listener* is a long poll or WebSocket that waits for changes. It follows the topics of what
-/// it has read, and reads that again when a group announces one of them.
+/// it has read, and reads that again when a group invalidates one of them.
 package struct WatchTopic: Sendable {
     let hash: NameHash
-    /// The slot whose group announces it.
+    /// The slot whose group invalidates it.
     let slot: Slot
     /// How old the listener's knowledge may have been when it read it from a cache.
     var maxAge = Duration.zero
@@ -19,8 +19,8 @@ package struct WatchTopic: Sendable {
         (self.hash, self.slot) = (NameHash(invalidation), name.slot)
     }
 
-    /// The topic of the announcements to all users.
-    package static let announcements = WatchTopic(
+    /// The topic of the broadcasts to all users.
+    package static let broadcasts = WatchTopic(
         .account(of: .everyone), of: UserName.everyone.drive)
 
     /// Returns the topic of a user's sessions, state and teams.
@@ -45,7 +45,7 @@ package struct WatchTopic: Sendable {
 package struct WatchedItem: Sendable {
     /// `nil` if the item doesn't exist, or the listener can't see it.
     package let state: ItemWatch.State?
-    /// What announces any change of `state`.
+    /// Any change of `state` invalidates one of these.
     package let topics: [WatchTopic]
 }
 

@@ -104,7 +104,7 @@ extension APIExchange {
         }
     }
 
-    /// Announces a coding, and returns its compressor. Both levels outrun a line of 500 Mbit/s.
+    /// Declares a coding, and returns its compressor. Both levels outrun a line of 500 Mbit/s.
     private static func compressor(
         for coding: ContentCoding, _ headers: inout HeaderBlock
     ) -> StreamCompressor {

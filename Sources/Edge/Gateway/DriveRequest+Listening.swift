@@ -7,7 +7,7 @@ import Primitives
 
 /// Long polls and WebSockets. See ops/design/listeners.md.
 extension DriveRequest {
-    /// When the credential must be checked again, because no invalidation announces its expiry.
+    /// When the credential must be checked again, because its expiry causes no invalidation.
     package var credentialCheckTime: Instant {
         let rest = self.exchange.authorization.limits.expires.map { $0 - self.drives.clusterTime }
         // The group judges by its log's time, which may be a little behind.

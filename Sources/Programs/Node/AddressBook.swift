@@ -17,7 +17,7 @@ struct AddressBook: Sendable {
     let loop: any EventLoop
     let logger: Logger
 
-    /// The delay before a failed write or announcement is retried.
+    /// The delay before a failed write or `advertise` is retried.
     private static let retryInterval: Duration = .seconds(5)
 
     func update(by records: [NodeRecord]) {
@@ -61,7 +61,7 @@ struct AddressBook: Sendable {
     }
 
     /// Corrects this node's own record, retrying until it has the node's address.
-    func announce(to cluster: ClusterClient) async {
+    func advertise(to cluster: ClusterClient) async {
         let (node, address) = (self.configuration.node, self.configuration.address.description)
         let bootID = self.configuration.bootID
         while let own = cluster.nodes.first(where: { $0.id == node }),
@@ -76,7 +76,7 @@ struct AddressBook: Sendable {
                         "the cluster refused this node's address", ["address": address])
                 }
                 if own.address != address {
-                    self.logger.info("announced a new address", ["address": address])
+                    self.logger.info("advertised a new address", ["address": address])
                 }
                 return try await cluster.refreshTables(by: deadline)
             } catch {

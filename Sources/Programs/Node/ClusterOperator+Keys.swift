@@ -82,7 +82,7 @@ extension ClusterOperator {
         let epoch = try await self.undeletedUser(owner)?.keyEpoch ?? 0
         try await self.mappingErrors {
             try await self.cluster.index(deadline: self.deadline)
-                .announce([GlobalEntry(id, in: .accessKeys, of: owner)])
+                .preregister([GlobalEntry(id, in: .accessKeys, of: owner)])
         }
         let made = try await self.addCredential(.accessKey(id)) { made in
             let key = AccessKey(

@@ -155,7 +155,7 @@ struct NodeStartup: Sendable {
             book.update(by: records)
             if let zone { book.warnUnlessInZone(zone, by: records) }
             // At every change, because a command of the node's previous process may arrive late.
-            if let cluster { book.loop.spawn { await book.announce(to: cluster) } }
+            if let cluster { book.loop.spawn { await book.advertise(to: cluster) } }
         }
     }
 

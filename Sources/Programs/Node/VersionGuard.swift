@@ -71,7 +71,7 @@ struct VersionGuard: Sendable {
             do { try await self.startup.loop.sleep(for: Self.period) } catch { return }
             guard cluster.isWaitingForUpgrade else { continue }
             if let meta, cluster.nodes.filter(\.isPeer).map(\.id) == [cluster.node] {
-                // This is refused until the node has announced its release, or if one has joined.
+                // This is refused until the node has reported its release, or if one has joined.
                 _ = await meta.propose(RaiseClusterVersion(to: .oldestServed), in: .system)
             } else if !isLogged {
                 isLogged = true

@@ -21,7 +21,7 @@ public protocol SealedRecordTransport: AnyObject, Sendable {
         _ plain: ArraySlice<UInt8>, thenSealed payload: ArraySlice<UInt8>, isAuthenticated: Bool
     ) throws(StreamError) -> Bool
 
-    /// Continues reading a sealed record that the sender has announced into `payload`, which has
+    /// Continues reading a sealed record, which the sender has declared, into `payload`. That has
     /// its exact size and already holds `filled` bytes.
     ///
     /// - Returns: The number of bytes added, or `nil` if none are available. The last bytes are
@@ -180,7 +180,7 @@ struct SealedTraffic: Sendable {
     /// small chunk on a control connection would split all later reads of Raft's messages.
     private var expectedWithinBytes = 0
 
-    /// Enough for the small TLS record that announces a sealed one.
+    /// Enough for the small TLS record that declares a sealed one.
     private static let readAheadBytes = 1 << 10
     private static var nothing: UnsafeRawBufferPointer { .init(start: nil, count: 0) }
 

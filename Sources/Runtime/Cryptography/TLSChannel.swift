@@ -116,8 +116,8 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
                 self.flushProtocolOutput()
                 if total > 0 { return total }
                 if self.connection.isSealedNext {
-                    self.fail(Self.unannounced)
-                    throw Self.unannounced
+                    self.fail(Self.undeclared)
+                    throw Self.undeclared
                 }
                 guard let error = self.connection.inputError else { return nil }
                 self.readError = error
@@ -257,7 +257,7 @@ final class TLSChannel: SecureChannel, SealedRecordTransport, @unchecked Sendabl
 
     // MARK: Sealed records
 
-    private static let unannounced = StreamError.insecure("unexpected sealed record")
+    private static let undeclared = StreamError.insecure("unexpected sealed record")
 
     func writeNow(
         _ plain: ArraySlice<UInt8>, thenSealed payload: ArraySlice<UInt8>, isAuthenticated: Bool

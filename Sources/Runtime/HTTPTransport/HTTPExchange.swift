@@ -362,7 +362,7 @@ public final class HTTPExchange {
         // A client that received no 100 may still send its body, so the connection is not reused.
         if self.needsContinue && self.body != nil { self.isLast = true }
         // Reusing the connection would mean reading all the unread body first. If that is too much,
-        // decide now, while the response can still announce the close.
+        // decide now, while the response can still signal the close.
         if let rest = self.body?.decoder.remaining,
             rest > UInt64(self.server.settings.discardLimitBytes)
         {

@@ -181,7 +181,7 @@ struct CallClient: Sendable {
             && self.eagerBytes + size <= self.limits.eagerWindowBytes
             && (size == 0 || !RarePath.bodyWaitsForCredit.isForced)
         let format = self.calls[id]?.responseFormat ?? .small
-        let body = BodyAnnouncement(
+        let body = BodyDeclaration(
             sizeBytes: size, waitsForCredit: !isEager, responseFormat: format)
         let timeLeft = (self.calls[id]?.deadline ?? now) - now
         self.sendQueue.stage(.requestHead, isLast: size == 0, tag: request.kind, call: id) {

@@ -83,7 +83,7 @@ import Wire
 ///
 /// *Credit* is the receiver's permission to send the body, which it gives once it has memory for
 /// it. A small body is *eager*: it is sent without credit, which saves a round trip.
-struct BodyAnnouncement: Equatable {
+struct BodyDeclaration: Equatable {
     var sizeBytes: Int
     /// Whether the sender waits for credit before sending the body.
     var waitsForCredit: Bool
@@ -109,8 +109,8 @@ struct LargePart {
     let sizeBytes: Int
     let isAuthenticated: Bool
 
-    /// Returns the part that `frame` announces, or `nil` if it is another frame.
-    static func announced(by frame: Frame) throws(FormatError) -> LargePart? {
+    /// Returns the part that `frame` declares, or `nil` if it is another frame.
+    static func declared(by frame: Frame) throws(FormatError) -> LargePart? {
         guard frame.kind == .requestPart || frame.kind == .responsePart, frame.tag != 0 else {
             return nil
         }
@@ -123,7 +123,7 @@ struct LargePart {
     }
 
     /// Appends the frame for a part that was just taken from `stream`.
-    static func announce(sizeBytes: Int, of stream: OutgoingStream, to bytes: inout [UInt8]) {
+    static func declare(sizeBytes: Int, of stream: OutgoingStream, to bytes: inout [UInt8]) {
         FrameHeader.appendFrame(
             stream.kind, isLast: stream.remainingBytes == 0, tag: UInt16(stream.format.rawValue),
             call: stream.call, to: &bytes
@@ -135,11 +135,11 @@ struct LargePart {
 /// credit UInt8 · head. It carries a timeout rather than a deadline, because clocks differ.
 public struct CallRequestHead: Equatable, Sendable {
     var timeLeft: Duration
-    var body: BodyAnnouncement
+    var body: BodyDeclaration
     var head: ArraySlice<UInt8>
 
     static func append(
-        timeLeft: Duration, body: BodyAnnouncement, head: [UInt8], to bytes: inout [UInt8]
+        timeLeft: Duration, body: BodyDeclaration, head: [UInt8], to bytes: inout [UInt8]
     ) {
         let microseconds = UInt64(max(0, timeLeft.wholeNanoseconds / 1_000))
         bytes.appendLittleEndian(microseconds)
@@ -151,17 +151,17 @@ public struct CallRequestHead: Equatable, Sendable {
         let microseconds = try reader.read(UInt64.self)
         // Timeouts are capped at an hour.
         self.timeLeft = .microseconds(Int64(min(microseconds, 3_600_000_000)))
-        self.body = try BodyAnnouncement(from: &reader, eagerBytes: PeerLimits.eagerBodyBytes)
+        self.body = try BodyDeclaration(from: &reader, eagerBytes: PeerLimits.eagerBodyBytes)
         self.head = reader.readRest()
     }
 }
 
 /// The payload of a response head: body bytes UInt32 · waits for credit UInt8 · head.
 public struct CallResponseHead: Equatable, Sendable {
-    var body: BodyAnnouncement
+    var body: BodyDeclaration
     var head: ArraySlice<UInt8>
 
-    static func append(body: BodyAnnouncement, head: [UInt8], to bytes: inout [UInt8]) {
+    static func append(body: BodyDeclaration, head: [UInt8], to bytes: inout [UInt8]) {
         bytes.appendLittleEndian(UInt32(body.sizeBytes))
         let credit: UInt8 = body.waitsForCredit ? 1 : 0
         bytes.append(credit | body.responseFormat.rawValue << 1)
@@ -170,12 +170,12 @@ public struct CallResponseHead: Equatable, Sendable {
 
     public init(reading payload: [UInt8]) throws(FormatError) {
         var reader = ByteReader(payload)
-        self.body = try BodyAnnouncement(from: &reader, eagerBytes: PeerLimits.eagerSealedBytes)
+        self.body = try BodyDeclaration(from: &reader, eagerBytes: PeerLimits.eagerSealedBytes)
         self.head = reader.readRest()
     }
 }
 
-extension BodyAnnouncement {
+extension BodyDeclaration {
     init(from reader: inout ByteReader, eagerBytes: Int) throws(FormatError) {
         let size = Int(try reader.read(UInt32.self))
         guard size <= PeerLimits.bodyLimitBytes else {

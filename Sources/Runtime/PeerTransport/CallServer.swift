@@ -263,7 +263,7 @@ struct CallServer: Sendable {
         let size = response.body.reduce(0) { $0 + $1.count }
         let waits =
             size > (response.isSealed ? PeerLimits.eagerSealedBytes : PeerLimits.eagerBodyBytes)
-        let body = BodyAnnouncement(sizeBytes: size, waitsForCredit: waits)
+        let body = BodyDeclaration(sizeBytes: size, waitsForCredit: waits)
         self.sendQueue.stage(.responseHead, isLast: size == 0, call: id) {
             CallResponseHead.append(body: body, head: response.head, to: &$0)
         }

@@ -10,11 +10,11 @@ import Wire
     public var node: NodeID
     public var cluster: ClusterID
     public var security: any ChannelSecurity
-    /// The address that the node announces to the peers that it dials.
+    /// The address that the node advertises to the peers that it dials.
     public var address: SocketAddress?
-    /// What both ends must announce in place of `cluster`. It keeps copies of a cluster apart.
-    public var announcedCluster: ClusterID?
-    /// Returns whether a peer has moved away from the address that it announces, and is refused.
+    /// What both ends must declare in place of `cluster`. It keeps copies of a cluster apart.
+    public var declaredCluster: ClusterID?
+    /// Returns whether a peer has moved away from the address that it advertises, and is refused.
     public var isFormerName: @Sendable (NodeID, SocketAddress) -> Bool = { _, _ in false }
 }
 
@@ -83,7 +83,7 @@ public final class PeerConnections: Peers {
         self.context = PeerContext(
             environment: environment, loop: loop, security: identity.security,
             node: identity.node, cluster: identity.cluster,
-            announcedCluster: identity.announcedCluster ?? identity.cluster,
+            declaredCluster: identity.declaredCluster ?? identity.cluster,
             address: identity.address,
             limits: limits, metrics: metrics,
             log: log.component("peer"),
@@ -187,7 +187,7 @@ public final class PeerConnections: Peers {
     /// Sets the addresses of all other nodes. Connections to unlisted nodes are closed. The others
     /// stay open, and use the new address at their next dial.
     ///
-    /// A peer that is connected to this node is dialed at the address that it announced instead.
+    /// A peer that is connected to this node is dialed at the address that it advertised instead.
     ///
     /// - Parameter routes: Addresses that take precedence over both, such as those of tunnels.
     public func setAddresses(
@@ -385,7 +385,7 @@ public final class PeerConnections: Peers {
         from channel: any SecureChannel, _ decoder: inout FrameDecoder, by deadline: Instant
     ) async throws(PeerLinkError) -> Hello {
         let hello = try await Hello.read(from: channel, &decoder, deadline: deadline)
-        guard hello.cluster == self.context.announcedCluster, hello.addressee == self.context.node,
+        guard hello.cluster == self.context.declaredCluster, hello.addressee == self.context.node,
             channel.peer.isNode(hello.sender, of: self.context.cluster)
         else { throw .wrongPeer(declared: hello.sender) }
         guard !self.state.withLock({ $0.revoked.contains(hello.sender) }) else {

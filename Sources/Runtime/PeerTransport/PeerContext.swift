@@ -14,7 +14,7 @@ struct PeerContext: Sendable {
     let cluster: ClusterID
     /// The cluster that both ends must name in their `Hello`. It differs from `cluster` in a fork,
     /// whose copied certificates would otherwise admit its nodes to the original.
-    let announcedCluster: ClusterID
+    let declaredCluster: ClusterID
     /// Where peers can dial this process, or `nil` if it doesn't listen, like an operator's
     /// command.
     let address: SocketAddress?
@@ -30,7 +30,7 @@ struct PeerContext: Sendable {
 
     func hello(to peer: NodeID, on lane: Lane) -> Hello {
         var hello = Hello(
-            lane: lane, sender: self.node, addressee: peer, cluster: self.announcedCluster)
+            lane: lane, sender: self.node, addressee: peer, cluster: self.declaredCluster)
         hello.process = self.address.map {
             Hello.Process(
                 id: self.process, uptime: self.environment.now - self.started,

@@ -295,7 +295,7 @@ final class PeerLane: Sendable {
             try await hello.write(to: channel, deadline: deadline)
             let reply = try await Hello.read(from: channel, &decoder, deadline: deadline)
             guard reply.sender == self.node, reply.addressee == context.node,
-                reply.cluster == context.announcedCluster, reply.lane == self.lane
+                reply.cluster == context.declaredCluster, reply.lane == self.lane
             else { throw .wrongPeer(declared: reply.sender) }
             if let id = reply.process?.id, !self.mayCall(id) { throw .duplicate(self.node) }
             self.dialing.withLock { $0.process = reply.process?.id }

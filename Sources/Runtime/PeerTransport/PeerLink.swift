@@ -39,7 +39,7 @@ protocol PeerLinkEndpoint: AnyObject, Sendable {
     /// - Parameter needsChecksums: Whether parts of bodies and messages carry a checksum.
     func writerStep(spare: inout [UInt8], needsChecksums: Bool) -> WriterStep
     func park(writer: UnsafeContinuation<Void, Never>)
-    /// Returns where to read the part that `frame` announces, or throws if it is not allowed.
+    /// Returns where to read the part that `frame` declares, or throws if it is not allowed.
     func destination(of part: LargePart, in frame: Frame) throws(PeerLinkError) -> PartDestination
     /// Handles a frame, and may take its payload.
     ///
@@ -143,7 +143,7 @@ struct PeerLink {
         var count = 0
         while var frame = try Self.next(of: &decoder) {
             var placedBytes = 0
-            if let part = try Self.part(announcedBy: frame) {
+            if let part = try Self.part(declaredBy: frame) {
                 placedBytes = try await self.read(part, of: &frame)
                 count += part.sizeBytes
             }
@@ -155,8 +155,8 @@ struct PeerLink {
         return count
     }
 
-    private static func part(announcedBy frame: Frame) throws(PeerLinkError) -> LargePart? {
-        do throws(FormatError) { return try LargePart.announced(by: frame) } catch {
+    private static func part(declaredBy frame: Frame) throws(PeerLinkError) -> LargePart? {
+        do throws(FormatError) { return try LargePart.declared(by: frame) } catch {
             throw .format(error)
         }
     }

@@ -212,7 +212,7 @@ struct SendQueue {
         let isLast = stream.remainingBytes == 0
         if isLarge, batch.isPartSealed {
             batch.isPartAuthenticated = stream.format != .unauthenticated
-            LargePart.announce(sizeBytes: batch.part.count, of: stream, to: &batch.frames)
+            LargePart.declare(sizeBytes: batch.part.count, of: stream, to: &batch.frames)
         } else {
             FrameHeader(
                 kind: stream.kind, isLast: isLast, tag: stream.tag, call: stream.call,

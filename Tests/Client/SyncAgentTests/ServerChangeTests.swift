@@ -21,19 +21,19 @@ struct ServerChangeTests {
             ("a", 9, 0, []), ("a", 10, 9, [10]), ("a", 10, 10, []), ("a", 100, 101, [100]),
             (".git", 20, 1, [20]),
         ])
-    func `a deletion is announced if it is large, or most of the folder`(
-        folder: String, deleted: Int, kept: Int, announced: [Int]
+    func `a deletion is reported if it is large, or most of the folder`(
+        folder: String, deleted: Int, kept: Int, reported: [Int]
     ) throws {
         try SyncStory.run { story in
             try await Self.fill(story, [(folder, deleted), ("kept", kept)])
             try await story.send("DELETE", story.file(folder))
             #expect(await story.sync() == [])
-            #expect(try story.trash.massChanges.map(\.files) == announced)
+            #expect(try story.trash.massChanges.map(\.files) == reported)
         }
     }
 
     @Test(.ci, arguments: ["objects/ab/", "objects/pack/pack-ab", "refs/tags/"], [true, false])
-    func `only what git prunes is deleted unannounced`(prefix: String, isGits: Bool) throws {
+    func `only what git prunes is deleted without a notice`(prefix: String, isGits: Bool) throws {
         try SyncStory.run { story in
             let stem = isGits ? String(repeating: "0", count: 37) : "plan"
             for number in 0..<10 {

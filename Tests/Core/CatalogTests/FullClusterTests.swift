@@ -13,7 +13,7 @@ import Testing
         "AcceptInvitation", "SetTwoFactor", "SetAccessKeyState", "RaiseURLEpoch",
         "TransferDrive", "ApproveLogin", "ClaimUserSession", "SetEdgePorts", "SetNodeAddress",
         "RecordNotification", "ConfirmNotification", "MarkNotificationsRead",
-        "DeliverAudit", "ConfirmAudit", "AnnounceEntries", "RecordIndexNotices",
+        "DeliverAudit", "ConfirmAudit", "PreregisterEntries", "RecordIndexNotices",
         "TransferBucket", "FenceWriter", "RequestPasswordReset", "IssueMailToken",
         "ClaimIdentity", "CreateIdentitySession", "ReviewIdentity", "UnlinkIdentity",
     ]

@@ -185,7 +185,8 @@ private final class LargestAnswers {
             try world.group.own([AccountPolicy.slot])
         }
         try world.send(SetIndexBuild(.start(after: nil).advanced(to: .complete), replacing: nil))
-        try world.send(AnnounceEntries([GlobalEntry(Array(repeating: 1, count: 1_000), in: list)]))
+        try world.send(
+            PreregisterEntries([GlobalEntry(Array(repeating: 1, count: 1_000), in: list)]))
         try self.page(IndexQuery(list), hasMore: \.hasMore)
         let everybody = DirectoryQuery("", kinds: [.user], limit: CatalogLimits.usersPage)
         _ = try self.query(everybody, copies: CatalogLimits.itemPage)

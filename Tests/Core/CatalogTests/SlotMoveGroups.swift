@@ -177,7 +177,7 @@ struct SlotMoveGroups {
         // From now on, commands queue notices for the global index.
         try self.source.send(SetIndexBuild(.start(after: nil), replacing: nil))
         try self.source.send(
-            AnnounceEntries([GlobalEntry(Self.names[0], in: .buckets, of: Self.user.owner)]))
+            PreregisterEntries([GlobalEntry(Self.names[0], in: .buckets, of: Self.user.owner)]))
         let world = try DriveWorld(self.source, owner: Self.user)
         try world.change(world.put(path("large-\(number)"), size: SizeRanking.minBytes))
         // This leaves an idle webhook, which any later write would wake.

@@ -6,7 +6,7 @@ import Testing
 @Suite struct InboxTests {
     private static let inbox = "me/notifications"
 
-    @Test func `a share is announced live, stays unread until read, and ends with the share`()
+    @Test func `a share's notification arrives live, stays unread until read, and ends with it`()
         throws
     {
         try APIClient.run { ada, ben in

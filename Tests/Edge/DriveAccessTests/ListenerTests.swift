@@ -200,7 +200,7 @@ private final class Wakeups: Sendable {
         }
     }
 
-    @Test func `an announcement to all users wakes a listener of the account`() throws {
+    @Test func `a broadcast to all users wakes a listener of the account`() throws {
         try MailFixture.run { world in
             let ben = world.ben
             ben.testbed.simulator.network.names["other.example"] = ["93.184.216.7"]

@@ -32,6 +32,6 @@ def unpacked(archive, directory):
 
 
 def confirm_upgrade(cluster):
-    """It is refused until every node has announced its release."""
+    """It is refused until every node has reported its release."""
     command = [PROGRAM, "upgrade", "confirm", "--dir", cluster.directory]
     wait_for("the confirmation", lambda: subprocess.run(command, capture_output=True).returncode == 0, seconds=60)

@@ -32,7 +32,7 @@ import Testing
         try await withEnvironment { environment in
             let (client, server) = try await connectedPair(environment)
             try await client.write([1, 2], by: environment.soon)
-            // This consumes the only event that announces the second byte.
+            // This consumes the only event that signals the second byte.
             #expect(try await server.read(1, by: environment.soon) == [1])
             try await server.move(to: environment.loops[1])
             try await on(environment.loops[1]) {

@@ -129,7 +129,7 @@ import Wire
             }
         ),
         (
-            "more body than announced",
+            "more body than declared",
             {
                 Self.hello(cluster: $0)
                     + Self.bytes(Self.request(call: 1, isLast: false, body: 3))
@@ -137,7 +137,7 @@ import Wire
             }
         ),
         (
-            "less body than announced",
+            "less body than declared",
             {
                 Self.hello(cluster: $0)
                     + Self.bytes(Self.request(call: 1, isLast: false, body: 3))

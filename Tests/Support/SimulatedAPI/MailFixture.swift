@@ -44,7 +44,7 @@ package struct MailFixture: Sendable {
                 "host": "smtp.example.com", "from": "files@example.com", "username": "files",
                 "password": "sesame", "unread_minutes": "1",
             ])
-        // The announcement of that change finds no users.
+        // The broadcast of that change finds no users.
         try await testbed.simulator.loop.sleep(for: .seconds(2))
         self.ada = try await APIClient(testbed, "ada")
         self.ben = try await APIClient(testbed, "ben")

@@ -42,8 +42,8 @@ final class CostRun {
 
     /// The size of a page where the request can choose it. Even the small cluster fills it.
     private static let pageSize = 5
-    /// How long an announcement to all users keeps Nextcloud's listeners busy.
-    private static let announcementTime: Duration = .seconds(20)
+    /// How long a broadcast to all users keeps Nextcloud's listeners busy.
+    private static let broadcastTime: Duration = .seconds(20)
 
     private let testbed: Testbed
     private let ada: APIClient
@@ -161,7 +161,7 @@ final class CostRun {
 
     private func measureSignOn() async throws {
         let provider = try await ForgingProvider(self.ada)
-        try await self.ada.wait(Self.announcementTime)
+        try await self.ada.wait(Self.broadcastTime)
         try await self.measure("POST /v1/me/sso") { _ = try await provider.begin(as: self.ada) }
         let flow = try await self.measure("POST /v1/sso/sign-ins") { try await provider.begin() }
         let code = try provider.authorize(flow, ["sub": "z", "preferred_username": "zoe"])
@@ -220,13 +220,13 @@ final class CostRun {
     }
 
     private func record(_ name: String, from source: String) async throws {
-        let isAnnounced = name == "PATCH /v1/config/mail"
-        if isAnnounced { try await self.ada.wait(Self.announcementTime) }
+        let isBroadcast = name == "PATCH /v1/config/mail"
+        if isBroadcast { try await self.ada.wait(Self.broadcastTime) }
         // Leaders read the setting every few seconds, so the cluster may seem quiet before that.
         if name == "POST /v1/scanning/rescan" { try await self.ada.wait(.seconds(5)) }
         var cost = await self.meter.settledCost()
-        // Every user may see an announcement, so it rightly wakes their listeners.
-        if isAnnounced { cost = cost?.filter { !$0.key.hasSuffix("for bystanders") } }
+        // Every user may see a broadcast, so it rightly wakes their listeners.
+        if isBroadcast { cost = cost?.filter { !$0.key.hasSuffix("for bystanders") } }
         expectTrue(cost != nil, "the cluster is still busy a minute after \(name)")
         self.outcome.measurements.append(Measurement(name: name, source: source, cost: cost ?? [:]))
     }

@@ -124,7 +124,7 @@ import Testing
         }
     }
 
-    /// Returns a step that announces 4 MiB, sends only the start, and hangs up after some seconds.
+    /// Returns a step that declares 4 MiB, sends only the start, and hangs up after some seconds.
     private static func stall(
         _ users: Users, _ line: String, _ headers: String..., after start: [UInt8]
     ) -> @Sendable (Int) async throws -> Void {

@@ -88,7 +88,7 @@ extension ObjectClient {
             guard response.body.count <= limit else {
                 throw .responseTooLarge(subject: object.description, limitBytes: limit)
             }
-            let check = ContentCheck(announcedBy: response.head.headers).updated(
+            let check = ContentCheck(declaredBy: response.head.headers).updated(
                 with: response.body)
             guard let mismatch = check.mismatch else { return response.body }
             guard answers < TransferBounds.maxCorruptResponses else {
@@ -160,7 +160,7 @@ extension ObjectClient {
         // A 200 has the whole object, so whatever was received before is discarded.
         case .ok:
             partial.restart(
-                etag: head.headers.text("etag"), check: ContentCheck(announcedBy: head.headers))
+                etag: head.headers.text("etag"), check: ContentCheck(declaredBy: head.headers))
             partial.flags = ObjectMetadata.flags(head.headers)
         case .partialContent:
             guard let range = head.headers.first("content-range").flatMap(ContentRange.init),

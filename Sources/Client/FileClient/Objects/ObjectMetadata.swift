@@ -63,7 +63,7 @@ package struct ObjectMetadata: Sendable {
             let isKept = name.hasPrefix("x-amz-meta-") || Self.descriptions.contains(name)
             return isKept ? (name, String(repairing: headers.value(at: index))) : nil
         }
-        self.check = ContentCheck(announcedBy: headers)
+        self.check = ContentCheck(declaredBy: headers)
     }
 
     private static let algorithms = ["crc32", "crc32c", "crc64nvme", "sha1", "sha256"]

@@ -29,7 +29,7 @@ package final class RemoteWatcher: Sendable {
         var listener: (task: SpawnedTask, isSocket: Bool)?
         var lastSocketOpened: Instant?
         var mayHaveChanged = false
-        var announced: ChangeNumber?
+        var notifiedChange: ChangeNumber?
         var waiter: UnsafeContinuation<Void, Never>?
     }
 
@@ -64,7 +64,9 @@ package final class RemoteWatcher: Sendable {
 
     /// Returns the change that caused the last notification, once. A caller who has that change,
     /// usually its own, need not read the feed.
-    package func takeAnnounced() -> ChangeNumber? { self.state.withLock { $0.announced.take() } }
+    package func takeNotifiedChange() -> ChangeNumber? {
+        self.state.withLock { $0.notifiedChange.take() }
+    }
 
     /// Closes the connection. A later wait opens a new one.
     package func close() { self.state.withLock { $0.listener.take() }?.task.cancel() }
@@ -91,7 +93,7 @@ package final class RemoteWatcher: Sendable {
 
     private func notify(of change: ChangeNumber? = nil) {
         let waiter = self.state.withLock { state in
-            (state.mayHaveChanged, state.announced) = (true, change)
+            (state.mayHaveChanged, state.notifiedChange) = (true, change)
             return state.waiter.take()
         }
         waiter?.resume()

@@ -15,7 +15,7 @@ package enum ContentCheck: Sendable {
     case none
 
     /// Chooses the strongest checksum in the response headers.
-    package init(announcedBy headers: Headers) {
+    package init(declaredBy headers: Headers) {
         let etag = (headers.text("etag") ?? "").filter { $0 != "\"" }.lowercased()
         let partBytes = headers.text(PartPlan.partSizeHeader).flatMap { UInt64($0) }
         if let expected = headers.text("x-holdfast-sha256")?.lowercased() {

@@ -239,8 +239,8 @@ struct ProviderSignIn {
         return asList != rights && keepsAll ? nil : rights
     }
 
-    /// Lists and announces the user in the teams that they are about to join, and returns their
-    /// rights. A team that is missing or full doesn't fail the sign-in.
+    /// Lists the user in the teams that they are about to join, notifies those, and returns the
+    /// user's rights. A team that is missing or full doesn't fail the sign-in.
     private func listInTeams(_ user: User) async throws -> MappedRights? {
         guard var rights = self.mappedRights(of: user) else { return nil }
         var mapped = user

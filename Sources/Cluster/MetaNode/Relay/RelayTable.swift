@@ -127,7 +127,7 @@ package struct RelayTable: Sendable {
         self.channels[key] = channel
         self.members[ticket] = Member(
             key: key, tenant: tenant, profile: profile, expires: now + Self.gracePeriod)
-        self.announceList(of: key)
+        self.queueList(of: key)
         return profile.id
     }
 
@@ -179,7 +179,7 @@ package struct RelayTable: Sendable {
         member.waiter?.send(true)
         self.channels[member.key]?.tickets.removeAll { $0 == ticket }
         if self.channels[member.key]?.tickets.isEmpty == true { self.channels[member.key] = nil }
-        self.announceList(of: member.key)
+        self.queueList(of: member.key)
     }
 
     /// Removes the members whose edges have stopped asking.
@@ -190,7 +190,7 @@ package struct RelayTable: Sendable {
         self.buckets = self.buckets.filter { $0.value.values.contains { !$0.isFull(at: now) } }
     }
 
-    private mutating func announceList(of key: Key) {
+    private mutating func queueList(of key: Key) {
         for ticket in self.channels[key]?.tickets ?? [] {
             self.members[ticket]?.needsList = true
             self.members[ticket]?.waiter?.send(true)

@@ -57,10 +57,12 @@ import Wire
         }
         guard row != old.row else { return .configChanged }
         (row.revision, row.changed) = (row.revision &+ 1, entry.now)
-        if changed.contains(where: \.isAnnounced) { row.announced = row.revision }
+        if changed.contains(where: \.isBroadcast) { row.broadcastRevision = row.revision }
         try entry.set(key, to: row)
         if section.name == ConfigSection.links.name { entry.invalidate(.linkRules) }
-        if row.announced == row.revision { entry.notifications.announce(changeOf: section) }
+        if row.broadcastRevision == row.revision {
+            entry.notifications.broadcast(changeOf: section)
+        }
         return .configChanged
     }
 }

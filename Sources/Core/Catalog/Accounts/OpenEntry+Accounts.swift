@@ -21,7 +21,7 @@ extension OpenEntry {
 
     /// Makes the listeners of a user, or of a team's members, read their shares, drives and
     /// notifications again.
-    func announceAccount(of name: UserName) {
+    func invalidateAccount(of name: UserName) {
         self.wakeClients(of: name)
         self.invalidate(.account(of: name))
     }

@@ -21,7 +21,7 @@ public final class DriveTree {
     private var isChanged = false
     /// The files whose cached answers are stale, or `nil` for all.
     private var staleFiles: Set<ItemNumber>? = []
-    var announcements = ItemAnnouncements()
+    var itemInvalidations = ItemInvalidations()
     /// A change number that this entry has given to an item. See `Tables.changeTimes`.
     private var newChange: VersionID?
     /// The kinds of background work that this entry may have caused.
@@ -115,7 +115,7 @@ public final class DriveTree {
             isFolder: item.isFolder, sharedBy: user, change: self.entry.version)
         self.isChanged = true
         self.invalidate()
-        self.announcements.placements.insert(item.number)
+        self.itemInvalidations.placements.insert(item.number)
         self.grants.forget(item.number)
         self.entry.put(notice.key, notice)
     }
@@ -180,8 +180,8 @@ public final class DriveTree {
         }
         if self.isChanged { self.entry.invalidate(.drive(self.name)) }
         self.isChanged = false
-        exchange(&self.announcements, with: ItemAnnouncements())
-            .announce(of: self.name, in: self.entry)
+        exchange(&self.itemInvalidations, with: ItemInvalidations())
+            .issue(for: self.name, in: self.entry)
         let stale = exchange(&self.staleFiles, with: [])?.sorted()
         if stale == nil { self.entry.invalidate(.allFiles(self.name)) }
         for file in stale ?? [] { self.entry.invalidate(.file(DriveItem(file, in: self.name))) }
@@ -249,7 +249,7 @@ public final class DriveTree {
 
     private func writeRows(_ item: Item, _ before: Item?) {
         self.isChanged = true
-        self.announcements.note(item, over: before)
+        self.itemInvalidations.note(item, over: before)
         self.census.count(item, over: before)
         let entry = self.entry
         if self.drive.hasWebhooks, item.isFolder { self.changedFolders.insert(item.number) }

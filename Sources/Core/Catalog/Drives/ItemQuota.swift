@@ -68,9 +68,9 @@ struct ItemQuota {
             for: ItemWeight.sender(event.user, kind: event.action.rawValue))
     }
 
-    /// Charges the history that announcing a lock adds, or returns `false` if there is no space.
+    /// Charges the history that a change of a lock adds, or returns `false` if there is no space.
     /// All locks share one daily ration, so that they take nothing from the changes to items.
-    func admitsLockAnnouncement() -> Bool {
+    func admitsLockChange() -> Bool {
         guard let limit = self.tree.drive.maxItems else { return true }
         let changes = limit * Self.changesPerItem
         return self.tree.drive.changes.take(

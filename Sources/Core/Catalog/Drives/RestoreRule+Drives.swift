@@ -90,7 +90,7 @@ extension RestoreRule where Key == InBucket, Value == Drive {
 }
 
 extension RestoreRule where Key == Tables.ItemKey, Value == Item {
-    /// Gives the root the new restore generation, and announces unlisted grants again.
+    /// Gives the root the new restore generation, and requeues the notices of unlisted grants.
     static var withUnlistedGrants: Self {
         let rule = Self.rewritten { _, old, context in
             var item = old

@@ -91,7 +91,7 @@ public enum CommandTable {
         RecordJob.self,
 
         // The global index.
-        AnnounceEntries.self,
+        PreregisterEntries.self,
         RecordIndexNotices.self,
         ConfirmIndexNotices.self,
         SetIndexBuild.self,

@@ -40,7 +40,7 @@ extension Accounts {
         }
         // The owner's keys are found through the global index. Add the entry first, or a listing,
         // such as that of `enforceKeyLimit`, could miss a key that exists.
-        try await self.index.announce([GlobalEntry(id, in: .accessKeys, of: owner)])
+        try await self.index.preregister([GlobalEntry(id, in: .accessKeys, of: owner)])
         // A secret is stored wrapped by the master key. If that key is rotated in between, the
         // command answers `.wrongMasterKey`, and the secret must be wrapped again.
         for _ in 0..<Self.wrappingAttempts {

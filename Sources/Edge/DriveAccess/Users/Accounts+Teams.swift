@@ -98,7 +98,7 @@ extension Accounts {
         }
         _ = try await self.team(team)
         // List the drive before it exists, so that no reader of the team's drives can miss it.
-        try await self.announce([drive], of: team)
+        try await self.preregister([drive], of: team)
         try await self.withNewKey(for: name.drive) { key in
             let create = CreateDrive(drive, of: team, wrappedKey: key, quotaBytes: quotaBytes)
             switch try await self.submit(create) {
@@ -231,7 +231,7 @@ extension Accounts {
         let drives = try await self.drives(of: name)
         if let newOwner {
             try await self.audit(.driveTransferred, name: newOwner.text, in: drives)
-            try await self.announce(drives, of: newOwner)
+            try await self.preregister(drives, of: newOwner)
         }
         for drive in drives {
             let handOver = TransferDrive(drive, from: name, to: newOwner)

@@ -86,8 +86,9 @@ package struct Accounts: Sendable {
     }
 
     /// Lists drives among those of the user or team who is about to own them.
-    func announce(_ drives: [BucketName], of owner: UserName) async throws {
-        try await self.index.announce(drives.map { GlobalEntry($0, in: .drives, of: owner.owner) })
+    func preregister(_ drives: [BucketName], of owner: UserName) async throws {
+        try await self.index.preregister(
+            drives.map { GlobalEntry($0, in: .drives, of: owner.owner) })
     }
 
     // MARK: Users
@@ -275,7 +276,7 @@ package struct Accounts: Sendable {
         let drives = try await self.drives(of: name)
         if let newOwner {
             try await self.audit(.driveTransferred, name: newOwner.text, in: drives)
-            try await self.announce(drives, of: newOwner)
+            try await self.preregister(drives, of: newOwner)
         }
         for drive in drives where drive != name.drive {
             let handOver = TransferDrive(drive, from: name, to: newOwner)
@@ -316,7 +317,8 @@ package struct Accounts: Sendable {
             }
             try await self.audit(
                 .bucketTransferred, name: bucket.text, [.user: recipient.text], in: logs)
-            try await self.index.announce([GlobalEntry(bucket, in: .buckets, of: recipient.owner)])
+            let entry = GlobalEntry(bucket, in: .buckets, of: recipient.owner)
+            try await self.index.preregister([entry])
             _ = try await self.submit(TransferBucket(bucket, from: name, to: recipient))
             transferred.append((bucket, recipient))
         }

@@ -124,9 +124,9 @@ private final class ChangeView {
         // With other teams, the user's role may differ anywhere.
         let changes = teams == self.teams ? changes : .all
         // A share that isn't accepted is never read, so any change of the account may be its own.
-        let isAnnounced = changes.mayAffect(self.accountTopics)
+        let isAccountStale = changes.mayAffect(self.accountTopics)
         var items = known.map(\.item)
-        if isAnnounced { items = try await self.readAccount(request) }
+        if isAccountStale { items = try await self.readAccount(request) }
         self.teams = teams
 
         let before = Dictionary(known.map { ($0.item, $0) }) { first, _ in first }
@@ -142,7 +142,7 @@ private final class ChangeView {
         let visible = Set(self.places.filter { $0.found.state != nil }.map(\.item))
         let gone = known.filter { !visible.contains($0.item) }
         var messages: [JSONValue] = (updated + gone).compactMap { $0.document?.json }
-        if self.followsAccount, isAnnounced || self.account != account {
+        if self.followsAccount, isAccountStale || self.account != account {
             messages.append(["id": "account"])
         }
         return messages
@@ -153,7 +153,7 @@ private final class ChangeView {
         let (subject, user) = (try request.subject, try request.userDrives)
         if self.only == nil || self.followsAccount { self.accountTopics = user.accountTopics }
         if self.followsAccount {
-            self.accountTopics.append(.announcements)
+            self.accountTopics.append(.broadcasts)
             self.inbox = try await request.query(InboxQuery(of: subject.user))
         }
         if let only { return [only] }

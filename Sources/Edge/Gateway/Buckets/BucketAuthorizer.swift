@@ -72,7 +72,7 @@ package struct BucketAuthorizer: Sendable {
         }
         // A condition may read the time or the client, and every read of a drive is audited.
         if permissions.hasConditions || permissions.bucket.isDrive {
-            Basis.current?.noteUnannounced()
+            Basis.current?.noteUntracked()
         }
         let isOwner = principal?.owner == permissions.bucket.owner
         // Created before the queries, so that the subject ages while they wait.

@@ -61,7 +61,7 @@ package struct LinkSecret: Credential {
     private func provePassword(of link: ShareLink) async throws -> [UInt8]? {
         guard let record = link.password else { return nil }
         // The same URL must not be served to those who lack the password.
-        Basis.current?.noteUnannounced()
+        Basis.current?.noteUntracked()
         if let key, ConstantTime.equal(SHA256.hash(key), record.sha256) { return key }
         guard let password else { throw Denial.link(.passwordMissing) }
         let passwords = self.drives.linkPasswords

@@ -15,7 +15,7 @@ final class IssuedLease: Sendable {
         let lifetime: Duration
         /// See `ContentLease.Reuse`.
         let staleIfError: Duration
-        /// The groups whose streams announce `targets`.
+        /// The groups whose streams invalidate `targets`.
         let groups: [GroupID]
         /// The invalidations that drop the lease. There is at least one.
         let targets: [InvalidationTarget]

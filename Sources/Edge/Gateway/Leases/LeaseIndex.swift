@@ -68,7 +68,7 @@ package struct LeaseIndex: Sendable {
         }
         switch lease.key {
         case .request: self.leases.remove(lease.key)
-        case .token(let token, let node): self.announce(token.id, to: node)
+        case .token(let token, let node): self.appendDrop(token.id, to: node)
         }
     }
 
@@ -93,7 +93,7 @@ package struct LeaseIndex: Sendable {
     // MARK: Feeds
 
     /// Appends a lease to a cache node's feed.
-    mutating func announce(_ id: LeaseID, to node: NodeID) {
+    mutating func appendDrop(_ id: LeaseID, to node: NodeID) {
         if self.feeds[node]?.dropped.count == Self.maxPendingDrops {
             self.feeds[node]?.dropped = []
         }

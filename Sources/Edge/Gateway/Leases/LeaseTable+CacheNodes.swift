@@ -304,7 +304,7 @@ extension LeaseTable {
     private func monitor(
         _ lease: IssuedLease, _ id: LeaseID, _ node: NodeID, on loop: any EventLoop
     ) {
-        // No invalidation announces that a link or a key has expired.
+        // The expiry of a link or a key causes no invalidation.
         let hasExpired = lease.options?.limits.expires.map {
             $0 <= self.access.environment.wallClock
         }
@@ -329,7 +329,7 @@ extension LeaseTable {
                 guard isGranted else {
                     self.denials.recordRevocation(of: lease)
                     // The lease may be in the feed already. Adding it again wakes the waiting poll.
-                    return self.update { $0.announce(id, to: node) }
+                    return self.update { $0.appendDrop(id, to: node) }
                 }
                 do { try await loop.sleep(for: Self.pollTick) } catch { return }
                 isActive = lease.transfers.withLock { transfers in

@@ -289,10 +289,10 @@ package final class LeaseTable: Sendable {
         groups.map(InvalidationTarget.group) + reads.map { InvalidationTarget.name($0.hash) }
     }
 
-    /// Returns the group that announces a change to what was read.
+    /// Returns the group that invalidates what was read when it changes.
     ///
-    /// If the slot has moved since the read, the table may name either group. Both announce the
-    /// move, as a change of everything.
+    /// If the slot has moved since the read, the table may name either group. Both invalidate
+    /// everything at the move.
     private func group(of read: Basis.Read) -> GroupID? {
         read.slot.map(self.access.metadata.cluster.group) ?? .system
     }

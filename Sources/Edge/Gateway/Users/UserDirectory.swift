@@ -128,8 +128,8 @@ import Primitives
     /// Prepares for the grantees that a bucket's policy gains, and returns the first that is no
     /// user, team or owner of an access key. Anybody could take such a name at single sign-on.
     ///
-    /// An owner of keys loses the name with their last key. So the policy is announced under that
-    /// name, which keeps it from being taken.
+    /// An owner of keys loses the name with their last key. So the policy is preregistered under
+    /// that name, which keeps it from being taken.
     package func admit(
         _ grantees: [OwnerID], to bucket: BucketName, on loop: any EventLoop, deadline: Instant
     ) async throws -> OwnerID? {
@@ -153,7 +153,7 @@ import Primitives
         let index = self.cluster.index(deadline: deadline)
         known.formUnion(try await index.accessKeys(of: owners, isOneEnough: true).map(\.owner))
         if let unknown = owners.first(where: { !known.contains($0) }) { return unknown }
-        try await index.announce(owners.map { GlobalEntry(bucket, in: .policies, of: $0) })
+        try await index.preregister(owners.map { GlobalEntry(bucket, in: .policies, of: $0) })
         return nil
     }
 

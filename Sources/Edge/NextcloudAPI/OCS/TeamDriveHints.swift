@@ -5,7 +5,7 @@ import Gateway
 import Primitives
 import WebDAV
 
-/// The team drives to announce to a desktop client, which syncs them only once selected.
+/// The team drives to suggest to a desktop client, which syncs them only once selected.
 ///
 /// Each device dismisses its hints separately. Their IDs are a dead property of the user's root.
 @Memberwise struct TeamDriveHints {

@@ -88,7 +88,7 @@ struct PushConnection {
     struct Update {
         let request: DAVRequest
         let watch: DriveWatch
-        /// The messages that announce what has changed since the last update.
+        /// The messages that tell the client what has changed since the last update.
         let messages: [String]
     }
 
@@ -124,7 +124,7 @@ struct PushConnection {
         self.etag = found.etag(of: root.item)
         var messages: [String] = self.etag == known ? [] : ["notify_file", "notify_activity"]
         let isInboxStale =
-            changes.mayAffect(user.accountTopics + [.announcements]) || subject.teams != self.teams
+            changes.mayAffect(user.accountTopics + [.broadcasts]) || subject.teams != self.teams
         if subject.scope == nil, isInboxStale {
             let unread = try await user.notifications(unreadOnly: true).map(\.entry.id)
             if unread != self.unread || subject.teams != self.teams {
@@ -135,7 +135,7 @@ struct PushConnection {
         let watch = self.watch ?? drives.watchers.makeWatch()
         self.watch = watch
         var own = WatchTopic.all(in: subject.user.drive) + user.accountTopics
-        if subject.scope == nil { own.append(.announcements) }
+        if subject.scope == nil { own.append(.broadcasts) }
         try await request.follow(own + mounts.flatMap(\.topics), with: watch, since: start)
         return Update(request: request, watch: watch, messages: messages)
     }

@@ -149,13 +149,13 @@ package struct Buckets: Sendable {
         _ name: BucketName, owner: OwnerID, chargedTo drive: DriveUsage? = nil,
         settings: BucketSettings = BucketSettings(), audit: [AuditEntry] = [], deadline: Instant
     ) async throws -> BucketCreation {
-        // Announce only a free name, or one could pile up entries for all buckets that exist.
+        // Preregister only a free name, or one could pile up entries for all buckets that exist.
         if let bucket = try await self.metadata.query(BucketQuery(name), deadline: deadline).found {
             guard bucket.owner == owner, !bucket.isDrive else { throw AccessError.bucketTaken }
             return .alreadyOwned
         }
         try await self.metadata.cluster.index(deadline: deadline)
-            .announce([GlobalEntry(name, in: .buckets, of: owner)])
+            .preregister([GlobalEntry(name, in: .buckets, of: owner)])
         for _ in 0..<Self.bucketKeyAttempts {
             let wrapped = try await self.metadata.cluster.generateBucketKey(
                 for: name, deadline: deadline)

@@ -37,7 +37,7 @@ final class CurrentObjects: Sendable {
     ) async throws -> CurrentObject {
         // The cache follows the invalidations, so what it returns is as good as a new answer.
         Basis.current?.note(
-            ObjectQuery(object.name.key, in: object.name.bucket, withManifest: false).announcements(
+            ObjectQuery(object.name.key, in: object.name.bucket, withManifest: false).invalidations(
                 of: .absent),
             from: object.name.bucket.slot)
         while true {

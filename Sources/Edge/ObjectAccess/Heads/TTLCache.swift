@@ -308,11 +308,11 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     /// A caller may catch the error and answer without the value. No invalidation would tell when
     /// that answer changes, so it must get no lease.
     @usableFromInline static func noting(_ failure: any Error) -> any Error {
-        Basis.current?.noteUnannounced()
+        Basis.current?.noteUntracked()
         return failure
     }
 
-    /// Lets an entry expire early if a change to it has been announced, so that the task can still
+    /// Lets an entry expire early if what it has read was invalidated, so that the task can still
     /// get a lease. During an outage it remains as a stale value.
     @usableFromInline func expireIfChanged(_ key: Key) {
         guard let hasChanged = Basis.current?.history,

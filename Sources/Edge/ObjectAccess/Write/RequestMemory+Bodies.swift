@@ -2,7 +2,7 @@ import IORuntime
 
 extension RequestMemory {
     /// Reads a whole body, or stops as soon as it has more than `maxBytes`. A body that is short,
-    /// or only announced, reserves nothing.
+    /// or only declared, reserves nothing.
     ///
     /// - Throws: `OverloadError` if the tenant gets no memory in time.
     package func collect(_ source: any BodySource, maxBytes: Int) async throws -> [UInt8] {

@@ -8,7 +8,7 @@ import Primitives
 /// Copies of a cluster's volumes that have become a cluster of their own, as for a trial restore.
 ///
 /// They keep the cluster's ID, which is in every certificate and backup. But their connections
-/// announce another, so they and the originals refuse each other. See `ops/design/twins.md`.
+/// declare another, so they and the originals refuse each other. See `ops/design/twins.md`.
 package struct Fork: Equatable, Sendable {
     let name: String
     /// The originals' names, which the copies' records still have, and must not dial.
@@ -27,7 +27,7 @@ extension NodeConfiguration {
     /// Returns the credentials of a process that talks to this cluster, and doesn't listen.
     func credentials(as node: NodeID, _ security: any ChannelSecurity) -> PeerCredentials {
         var credentials = PeerCredentials(node: node, cluster: self.cluster, security: security)
-        credentials.announcedCluster = self.fork.flatMap {
+        credentials.declaredCluster = self.fork.flatMap {
             ClusterID(bytes: Array(TokenHash(of: self.cluster.bytes + $0.name.utf8).sha256[..<16]))
         }
         return credentials
@@ -84,7 +84,7 @@ extension AddressBook {
     private static let guessInterval: Duration = .seconds(3)
 
     /// Dials a fork's nodes at the listed names in turn, until the records have their new ones.
-    /// Only the right node's certificate passes, and it then announces its name.
+    /// Only the right node's certificate passes, and it then advertises its name.
     func findCopies(among listed: [SocketAddress]) async {
         for turn in 0... {
             var addresses = self.known.addresses(besides: self.configuration)

@@ -17,7 +17,7 @@ import Wire
 /// - A running node that the majority refuses asks too. If n1 was really moved to t1, the old n1
 ///   loses when somebody switches it on again. Meanwhile, whoever has seen that move refuses it.
 ///
-/// It asks over connections that announce no process, which `PeerAdmission` therefore lets pass.
+/// It asks over connections that declare no process, which `PeerAdmission` therefore lets pass.
 /// See `ops/design/twins.md`.
 struct TwinGuard: Sendable {
     /// The time between two rounds. A verdict counts only if two in a row agree, so that the nodes

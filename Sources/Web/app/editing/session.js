@@ -56,12 +56,12 @@ export class EditingSession extends EventTarget {
     #problem = null;
     #failures = {turn: 0, connect: 0};
     #scanWait = new ScanWait();
-    /** @type {{save: any, update: Uint8Array, shared: SharedText} | null} The latest save that a peer has announced during a turn. */
-    #announced = null;
+    /** @type {{save: any, update: Uint8Array, shared: SharedText} | null} The latest save that a peer has reported during a turn. */
+    #reportedSave = null;
     #is = {
         /** The file may have changed, so it must be read before the next save. */
         stale: false,
-        /** `#base` is what a peer has announced, which is not enough to say "Saved". */
+        /** `#base` is what a peer has reported, which is not enough to say "Saved". */
         hearsay: false,
         /** No one has saved since we opened the file, so its version must be kept. */
         firstSave: true,
@@ -214,7 +214,7 @@ export class EditingSession extends EventTarget {
     }
 
     async #read() {
-        // Cleared before the request, so that a change which is announced during it causes another
+        // Cleared before the request, so that a change which is reported during it causes another
         // read.
         const wasStale = this.#is.stale;
         this.#is.stale = false;
@@ -303,7 +303,7 @@ export class EditingSession extends EventTarget {
                 this.#fail(error);
             }
             this.#waitingTurns -= 1;
-            this.#takeAnnounced();
+            this.#takeReportedSave();
             this.#update();
         });
     }
@@ -352,7 +352,7 @@ export class EditingSession extends EventTarget {
     /** Takes a peer's word for its save, which spares each member a download of the file every two seconds. */
     #peerSaved(save, update) {
         // Reading the file instead could take until the scanner has caught up.
-        if (this.#waitingTurns > 0) return void (this.#announced = {save, update, shared: this.#shared});
+        if (this.#waitingTurns > 0) return void (this.#reportedSave = {save, update, shared: this.#shared});
         const follows = save?.previous === this.#base.etag && typeof save.etag === "string";
         const doc = follows && this.#shared.savedWith(update);
         const bytes = doc && encodeDocument(this.content, textOf(doc));
@@ -363,12 +363,12 @@ export class EditingSession extends EventTarget {
         this.#problem = null;
     }
 
-    #takeAnnounced() {
-        const announced = this.#announced;
-        if (!announced || this.#waitingTurns > 0 || this.#is.closed) return;
-        this.#announced = null;
-        if (announced.shared !== this.#shared) this.#is.stale = true;
-        else if (announced.save?.etag !== this.#base.etag) this.#peerSaved(announced.save, announced.update);
+    #takeReportedSave() {
+        const reported = this.#reportedSave;
+        if (!reported || this.#waitingTurns > 0 || this.#is.closed) return;
+        this.#reportedSave = null;
+        if (reported.shared !== this.#shared) this.#is.stale = true;
+        else if (reported.save?.etag !== this.#base.etag) this.#peerSaved(reported.save, reported.update);
     }
 
     async #copyConflicts() {
@@ -410,7 +410,7 @@ export class EditingSession extends EventTarget {
             onStale: readSoon,
             onJoined: () => {
                 this.#failures = {turn: 0, connect: 0};
-                // A save between our last read and now was announced without us.
+                // A save between our last read and now was reported without us.
                 readSoon();
             },
             onChanged: () => {

@@ -287,7 +287,7 @@ import Testing
         }
     }
 
-    @Test func `a new server gets no old password, must be public, and is announced to all`() throws
+    @Test func `a new server gets no old password, must be public, and is broadcast to all`() throws
     {
         try MailFixture.run { world in
             let (ada, names) = (

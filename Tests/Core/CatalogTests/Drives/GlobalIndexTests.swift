@@ -16,7 +16,7 @@ import Wire
     }
 
     static let commands: [any Command] = [
-        AnnounceEntries([Self.entry]), RecordIndexNotices([Self.notice(isListed: true, at: 1)]),
+        PreregisterEntries([Self.entry]), RecordIndexNotices([Self.notice(isListed: true, at: 1)]),
         ConfirmIndexNotices([Self.notice(isListed: false, at: 2)]),
         SetIndexBuild(Self.complete, replacing: .start(after: nil)),
     ]
@@ -124,10 +124,10 @@ import Wire
         try expectEqual(self.queued.map(\.isListed), [false])
     }
 
-    @Test func `a late removal hides neither a newer row nor an announced one`() throws {
+    @Test func `a late removal hides neither a newer row nor a preregistered one`() throws {
         try self.build()
         let removal = RecordIndexNotices([Self.notice(isListed: false, at: 2)])
-        try self.world.send(AnnounceEntries([Self.entry]))
+        try self.world.send(PreregisterEntries([Self.entry]))
         try self.world.send(removal)
         try expectEqual(self.keys(), ["photos"])
         try self.world.send(RecordIndexNotices([Self.notice(isListed: true, at: 3)]))
@@ -137,9 +137,9 @@ import Wire
         try expectEqual(self.keys(), ["photos"])
     }
 
-    @Test func `an announcement that no notice confirms lasts a day`() throws {
+    @Test func `a preregistration that no notice confirms lasts a day`() throws {
         try self.build()
-        try self.world.send(AnnounceEntries([Self.entry]))
+        try self.world.send(PreregisterEntries([Self.entry]))
         for (hours, keys) in [(23, ["photos"]), (2, [])] {
             self.world.group.pass(.seconds(hours * 3_600))
             try self.world.expireRows()

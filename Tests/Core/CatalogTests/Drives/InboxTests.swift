@@ -30,11 +30,11 @@ import Testing
         }())
 
     /// A command that carries an entry, for the format tests.
-    static func markWithAnnouncement() throws -> AnyCommand {
+    static func markWithBroadcast() throws -> AnyCommand {
         let tests = try InboxTests()
         try tests.upload(1)
         try tests.deliver()
-        return AnyCommand(MarkNotificationsRead([], of: ada, announcements: try tests.entries()))
+        return AnyCommand(MarkNotificationsRead([], of: ada, broadcasts: try tests.entries()))
     }
 
     /// Stores files as a file request does.

@@ -96,7 +96,7 @@ import Wire
             Self.format("named-claims", RevokeClaims.Outcome.claimsSpared([7]).encoded),
             Self.format("settings-changed", Array(refusal.bytes)),
             Self.format("awaited-job", AnyCommand(job).encoded),
-            Self.format("announcement", try InboxTests.markWithAnnouncement().encoded),
+            Self.format("announcement", try InboxTests.markWithBroadcast().encoded),
             Self.format("token-choices", TextIndexTests.extendedSample.encoded),
             Self.format("owner-only-item", folder.encoded),
             Self.format("ended-session", CatalogAnswer.found(ended).encoded),

@@ -18,13 +18,13 @@ struct RunCoreTests {
         }
 
         func round(
-            _ requests: UserRequests = UserRequests(), isAnnounced: Bool = false,
+            _ requests: UserRequests = UserRequests(), isNotified: Bool = false,
             hasResults: Bool = false,
             after seconds: Int = 0
         ) -> String {
             self.now = self.now + .seconds(seconds)
             let start = self.core.begin(
-                requests, hasRemoteChanged: isAnnounced, hasResults: hasResults, at: self.now)
+                requests, hasRemoteChanged: isNotified, hasResults: hasResults, at: self.now)
             self.core.roundEnded(self.progress)
             let asks = self.core.startsDigest(at: self.now)
             let next = self.core.finish(digestMatched: asks && !self.isChanging, at: self.now)
@@ -37,7 +37,7 @@ struct RunCoreTests {
         let script = try Script()
         #expect(script.round() == "withFeed wait")
         #expect(script.round() == "withoutFeed wait")
-        #expect(script.round(isAnnounced: true) == "withFeed wait")
+        #expect(script.round(isNotified: true) == "withFeed wait")
         #expect(script.round(hasResults: true) == "withFeed wait")
         #expect(script.round(UserRequests(decision: .confirm)) == "withFeed wait")
     }

@@ -37,7 +37,7 @@ import Testing
         case .nextcloud: return try await put("/remote.php/dav/files/\(path)")
         case .nextcloudChunks: return try await self.uploadChunks(to: name, as: user)
         case .nextcloudChunksWithoutDestination:
-            return try await self.uploadChunks(to: name, as: user, announcesDestination: false)
+            return try await self.uploadChunks(to: name, as: user, declaresDestination: false)
         case .nextcloudBulk: return try await self.postBulk(name, as: user)
         case .s3Form: return try await self.postForm(name, to: drive, as: user)
         case .batch:
@@ -105,11 +105,11 @@ import Testing
 
     private static func uploadChunks(
         _ chunks: [[UInt8]] = [Self.content], to path: String, as user: APIClient,
-        announcesDestination: Bool = true
+        declaresDestination: Bool = true
     ) async throws -> APIResponse {
         let folder = "/remote.php/dav/uploads/\(user.name)/\(Array(path.utf8).md5)"
         let headers = ["Destination": "/remote.php/dav/files/\(user.name)/\(path)"]
-        try await user.expect(201, "MKCOL \(folder)", headers: announcesDestination ? headers : [:])
+        try await user.expect(201, "MKCOL \(folder)", headers: declaresDestination ? headers : [:])
         for (number, bytes) in zip(1..., chunks) {
             let chunk = try await user.request("PUT \(folder)/\(number)", body: bytes)
             guard chunk.status.isSuccess else { return chunk }
@@ -359,7 +359,7 @@ import Testing
                 ("plans%20(ada)/a", Status.created), ("own", .insufficientStorage),
             ] {
                 let response = try await Self.uploadChunks(
-                    to: path, as: ben, announcesDestination: false)
+                    to: path, as: ben, declaresDestination: false)
                 expectEqual(response.status, status)
                 try await ben.get("me").has(["drive": ["file_bytes": 0, "upload_bytes": 0]])
             }

@@ -233,7 +233,7 @@ extension RemoteItem {
         }
     }
 
-    @Test func `batches that are only announced hold no memory`() throws {
+    @Test func `batches that are only declared hold no memory`() throws {
         try APIClient.run { ada, ben in
             var stalled: [OpenRequest] = []
             for _ in 0..<8 {

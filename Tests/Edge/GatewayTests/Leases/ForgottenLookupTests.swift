@@ -18,7 +18,7 @@ import Testing
         .forbidLinks: .shareLink,  // The rules for links.
     ]
 
-    /// Edges don't cache items, so that lookup's bug is in its announcement.
+    /// Edges don't cache items, so that lookup's bug is in its invalidation.
     @Test(arguments: [PlantedBug.forgetCachedLookup, .keepChangedFile])
     func `the matrix catches a lease that misses any one lookup`(bug: PlantedBug) throws {
         let cells = bug == .keepChangedFile ? [.moveFile: .linkURL] : Self.cachedLookups

@@ -6,9 +6,9 @@ import SimulatedRuntime
 import TestSupport
 import Testing
 
-/// The features that the server announces to Nextcloud's clients.
+/// The features that the server advertises to Nextcloud's clients.
 @Suite struct CapabilityTests {
-    /// Each capability, and the suite that tests it. Clients use every feature that is announced.
+    /// Each capability, and the suite that tests it. Clients use every feature that is advertised.
     private static let covered: [(suite: any Sendable, capabilities: String)] = [
         (
             Self.self,
@@ -47,14 +47,14 @@ import Testing
         return names.flatMap { self.paths(in: value.value($0), below: "\(prefix)\($0).") }
     }
 
-    @Test func `every announced capability has a test`() throws {
+    @Test func `every advertised capability has a test`() throws {
         try DAVClient.run(.nextcloud) { dora, _ in
-            let announced = try await dora.with(agent: "mirall/99.0.0").capabilities()
+            let advertised = try await dora.with(agent: "mirall/99.0.0").capabilities()
             let covered = Self.covered.flatMap {
                 $0.capabilities.split(whereSeparator: \.isWhitespace)
             }
             expectEqual(
-                Set(Self.paths(in: announced)).symmetricDifference(covered.map(String.init)), [])
+                Set(Self.paths(in: advertised)).symmetricDifference(covered.map(String.init)), [])
         }
     }
 

@@ -35,7 +35,7 @@ import Testing
         }
     }
 
-    @Test func `a new notification is announced without starting a sync run`() throws {
+    @Test func `a new notification is pushed without starting a sync run`() throws {
         try DAVClient.run(.nextcloud) { dora, carl in
             try await carl.create("Plans/")
             let socket = try await Self.connect(dora, password: APIClient.password)
@@ -45,7 +45,7 @@ import Testing
         }
     }
 
-    @Test func `a notification from before the connection is announced, and once more`() throws {
+    @Test func `a notification from before the connection is pushed, and once more`() throws {
         try DAVClient.run(.nextcloud) { dora, carl in
             try await carl.create("Plans/")
             try await carl.offer("Plans", to: "dora")
@@ -80,7 +80,7 @@ import Testing
         }
     }
 
-    @Test func `a lock and its release are announced`() throws {
+    @Test func `a lock and its release are pushed`() throws {
         try DAVClient.run(.nextcloud) { dora, _ in
             try await dora.create("top/", "top/a")
             let socket = try await Self.connect(dora, password: APIClient.password)

@@ -22,9 +22,9 @@ import Testing
         expectEqual(basis.reads?.map(\.asOf), [Self.time(5), Self.time(9)])
     }
 
-    @Test func `an unannounced read, or one too many, permanently spoils a basis`() {
+    @Test func `an untracked read, or one too many, permanently spoils a basis`() {
         let (basis, large) = (Basis(at: Self.time(0)), Basis(at: Self.time(0)))
-        basis.noteUnannounced()
+        basis.noteUntracked()
         basis.note([.urlKeys], from: nil)
         expectTrue(basis.reads == nil)
         for slot in 1...33 as ClosedRange<UInt16> {
@@ -37,7 +37,7 @@ import Testing
     @Test func `a lookup of which a part is used records only that part`() async {
         let basis = Basis(at: Self.time(0))
         await basis.record {
-            await Basis.using(only: [.linkRules], from: nil) { Basis.current?.noteUnannounced() }
+            await Basis.using(only: [.linkRules], from: nil) { Basis.current?.noteUntracked() }
         }
         expectEqual(basis.reads?.map(\.hash), [NameHash(.linkRules)])
     }
@@ -53,12 +53,12 @@ import Testing
             try await self.environment.loops[0].sleep(for: .milliseconds(100))
         }
 
-        /// Looks up a value whose load takes a while, and reads something with these announcements.
-        func load(_ announcements: [Invalidation]? = [.urlKeys]) async throws -> Int? {
+        /// Looks up a value whose load takes a while, and reads something with these invalidations.
+        func load(_ invalidations: [Invalidation]? = [.urlKeys]) async throws -> Int? {
             let deadline = self.environment.now + .seconds(1)
             return try await self.inner.value(1, in: self.environment, deadline: deadline) {
                 try await self.pause()
-                Basis.current?.note(announcements, from: nil)
+                Basis.current?.note(invalidations, from: nil)
                 return 1
             }
         }
@@ -119,14 +119,14 @@ import Testing
         }
     }
 
-    @Test func `an unannounced read spoils the basis of every task that uses its value`() {
+    @Test func `an untracked read spoils the basis of every task that uses its value`() {
         self.run { world, _ in
             expectTrue(try await world.reads { try await world.load(nil) } == nil)
             expectTrue(try await world.reads { try await world.load() } == nil)
         }
     }
 
-    @Test func `a value whose change has been announced is loaded again`() {
+    @Test func `a value that has been invalidated is loaded again`() {
         self.run { world, _ in
             _ = try await world.load()
             let reads = try await world.reads(history: { _, _ in true }) {

@@ -5,7 +5,7 @@ import Testing
 
 /// WebDAV requests for files and folders, beyond what `litmus` checks.
 @Suite struct FileMethodsTests {
-    @Test func `OPTIONS announces locking without authentication`() throws {
+    @Test func `OPTIONS advertises locking without authentication`() throws {
         try DAVClient.run(.plain) { dora, _ in
             let response = try await dora.anonymous.expect(200, "OPTIONS /dav/dora/")
             expectEqual(response.requiredHeader("dav"), "1, 2")
@@ -83,7 +83,7 @@ import Testing
         }
     }
 
-    @Test func `Finder's chunked PUT must have the length that it announces`() throws {
+    @Test func `Finder's chunked PUT must have the length that it declares`() throws {
         try DAVClient.run(.plain) { dora, _ in
             let headers = [
                 "Transfer-Encoding: chunked", "X-Expected-Entity-Length: 5", "Connection: close",

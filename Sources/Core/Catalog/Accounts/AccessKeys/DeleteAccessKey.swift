@@ -23,7 +23,7 @@ import Wire
 }
 
 extension AccessKey {
-    /// The name under which the key's revocation is announced, or `nil` if its owner has none.
+    /// The name that the key's revocation invalidates, or `nil` if its owner has none.
     public var invalidationName: BucketName? { BucketName(self.owner.text) }
 
     /// Drops the leases of the URLs that the key has presigned.

@@ -31,7 +31,7 @@ struct Notifications {
     }
 
     /// Notifies all users that a section of the configuration has changed.
-    func announce(changeOf section: ConfigSection) {
+    func broadcast(changeOf section: ConfigSection) {
         let (everyone, version) = (UserName.everyone, self.entry.version)
         let topic = ItemNumber(rawValue: StableHash.of(section.name.utf8))
         let notification = UserNotification(

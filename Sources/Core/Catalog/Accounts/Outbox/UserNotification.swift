@@ -30,7 +30,7 @@ import Wire
         case emailChanged = 15
         /// The recipient's password was reset with a link from a mail.
         case passwordRecovered = 16
-        /// A setting with `ConfigField.isAnnounced` changed. It is announced to all users.
+        /// A setting with `ConfigField.isBroadcast` changed. All users are notified.
         case configChanged = 17
         /// An administrator, or their rules for single sign-on, gave a user a role in a team that
         /// the recipient is in. The name is that user's.

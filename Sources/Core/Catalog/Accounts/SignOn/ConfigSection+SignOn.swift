@@ -25,14 +25,14 @@ extension ConfigSection {
         ConfigField(
             "issuer", .url, label: "Issuer",
             help: "Exactly as the provider states it. Leave empty to turn single sign-on off.",
-            erasesSecret: true, isAnnounced: true,
+            erasesSecret: true, isBroadcast: true,
             rule: { text in
                 let url = HTTPURL(text)
                 let isLocal = ["localhost", "127.0.0.1", "::1"].contains(url?.host)
                 return (url?.isSecure == true || isLocal) && !text.containsByte("?")
                     ? nil : "an https URL without a query"
             }),
-        ConfigField("client_id", .text, label: "Client ID", isAnnounced: true),
+        ConfigField("client_id", .text, label: "Client ID", isBroadcast: true),
         ConfigField("client_secret", .secret, label: "Client secret"),
         ConfigField(
             "name", .text, label: "Provider name", help: "The button says “Continue with NAME”.",

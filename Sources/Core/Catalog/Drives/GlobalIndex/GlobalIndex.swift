@@ -12,7 +12,7 @@ import Wire
 /// changes that, it queues an `IndexNotice` in the same log entry, and the leader delivers it to
 /// the list's group. For example, when ada creates the bucket `photos`:
 ///
-/// 1. The edge *announces* the entry `photos` in the list of ada's buckets, which is in her slot.
+/// 1. The edge *preregisters* `photos` in the list of ada's buckets, which is in her slot.
 /// 2. `CreateBucket` writes the bucket's row in another group, and queues a notice.
 /// 3. The notice confirms the entry. If step 2 had failed, the entry would expire.
 ///
@@ -64,8 +64,8 @@ struct GlobalIndex {
         guard notice.isListed || row.change <= notice.change else { return }
         row.change = max(row.change, notice.change)
         row.state = notice.isListed ? .confirmed : .removed
-        // An announcement may be for a new row of the same name, whose notice is still to come.
-        let isKept = notice.isListed ? try self.isNeeded(notice.entry) : row.announced != nil
+        // A new row of the same name may be preregistered, and its notice still to come.
+        let isKept = notice.isListed ? try self.isNeeded(notice.entry) : row.preregistered != nil
         guard isKept ? row != old : old != nil else { return }
         try self.entry.set(key, to: isKept ? row : nil)
         // Nothing else tells the listeners of a team's members that it has another drive.
@@ -73,16 +73,16 @@ struct GlobalIndex {
         if list.kind == .drives, let owner = list.owner.flatMap({ UserName($0.text) }),
             notice.entry.key != Array(owner.drive.text.utf8)
         {
-            self.entry.announceAccount(of: owner)
+            self.entry.invalidateAccount(of: owner)
         }
     }
 
     /// Adds an entry for a row that the caller is about to write, or has just written.
-    func announce(_ new: GlobalEntry) throws(StoreError) {
+    func preregister(_ new: GlobalEntry) throws(StoreError) {
         guard try self.isNeeded(new) else { return }
         var row = try self.entry.view.get(new.rowKey) ?? IndexRow()
-        row.announced = self.entry.now
-        if row.state == .removed { row.state = .announced }
+        row.preregistered = self.entry.now
+        if row.state == .removed { row.state = .preregistered }
         try self.entry.set(new.rowKey, to: row)
     }
 
@@ -99,24 +99,24 @@ struct GlobalIndex {
 /// What the index stores about a `GlobalEntry`.
 @Wire struct IndexRow: WireMessage, Equatable {
     enum State: UInt8, WireMessage {
-        /// No notice has arrived since the announcement. The command may have failed.
-        case announced = 1
+        /// No notice has arrived since the preregistration. The command may have failed.
+        case preregistered = 1
         /// The last notice has added the entry. It stays until another removes it.
         case confirmed = 2
-        /// The last notice has removed the entry, but may predate its announcement.
+        /// The last notice has removed the entry, but may predate its preregistration.
         case removed = 3
     }
 
-    var state: State = .announced
+    var state: State = .preregistered
     /// The latest `IndexNotice.change`.
     var change: VersionID = VersionID(rawValue: 0)
-    var announced: Timestamp?
+    var preregistered: Timestamp?
 
-    /// How long an announcement stands in for a notice: a day, to outlast an outage of the row's
+    /// How long a preregistration stands in for a notice: a day, to outlast an outage of the row's
     /// group. After a removal it is short, or every deleted bucket would cost a lookup for a day.
     var lifespan: Lifespan? {
-        guard self.state != .confirmed, let announced else { return nil }
-        return Lifespan(from: announced, for: .seconds(self.state == .removed ? 60 : 86_400))
+        guard self.state != .confirmed, let preregistered else { return nil }
+        return Lifespan(from: preregistered, for: .seconds(self.state == .removed ? 60 : 86_400))
     }
 }
 

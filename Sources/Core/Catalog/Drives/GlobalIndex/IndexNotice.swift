@@ -51,14 +51,14 @@ extension GlobalIndex {
 }
 
 /// Adds entries that expire unless a notice confirms them. See `GlobalIndex`.
-@Wire public struct AnnounceEntries: Command {
+@Wire public struct PreregisterEntries: Command {
     public static let rules = CommandRules(
         tag: 122, scope: .dataGroups, proposer: .edge, isIdempotent: true)
 
     @Label("_") @Limit(IndexNotice.maxPerCommand) public let entries: [GlobalEntry]
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> IndexOutcome {
-        try entry.globalIndex.update(self.entries, in: \.list.slot, entry.globalIndex.announce)
+        try entry.globalIndex.update(self.entries, in: \.list.slot, entry.globalIndex.preregister)
     }
 }
 

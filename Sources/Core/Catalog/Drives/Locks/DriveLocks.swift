@@ -18,11 +18,11 @@ struct DriveLocks {
     /// lifetime. Only this method writes lock rows.
     ///
     /// - Parameters:
-    ///   - announces: Whether a difference advances the change numbers of the item's ancestors.
+    ///   - notifies: Whether a difference advances the change numbers of the item's ancestors.
     ///   - change: Takes the unexpired locks, and returns the new ones.
     /// - Throws: `StoreError.aborted` if the item would have too many locks.
     func update(
-        _ key: RowKey<ItemLocks>, announces: Bool = true, _ change: ([Lock]) -> [Lock]
+        _ key: RowKey<ItemLocks>, notifies: Bool = true, _ change: ([Lock]) -> [Lock]
     ) throws(StoreError) {
         let (tree, entry) = (self.tree, self.tree.entry)
         let before = try entry.view.get(key)?.locks ?? []
@@ -34,23 +34,23 @@ struct DriveLocks {
         guard after.count <= CatalogLimits.locksPerItem else { throw tree.abort(.limitReached) }
         tree.drive.lockCount = max(tree.drive.lockCount - before.count, 0) + after.count
         try entry.set(key, to: after.isEmpty ? nil : ItemLocks(locks: after))
-        if announces, after != before, let lock = after.first ?? before.first {
-            try self.announce(lock.item)
+        if notifies, after != before, let lock = after.first ?? before.first {
+            try self.notifyClients(of: lock.item)
         }
     }
 
     /// Makes clients list an item's folder again. The item itself stays as it is, since a new ETag
     /// would look like an edit, and fail the next conditional save.
-    private func announce(_ number: ItemNumber) throws(StoreError) {
+    private func notifyClients(of number: ItemNumber) throws(StoreError) {
         guard let item = try self.tree.view.item(number),
             let parent = try self.tree.view.item(item.folder),
             // If this command has already changed the folder, clients will list it anyway.
             parent.change != self.tree.entry.version,
             let folders = try self.tree.view.folders(above: item),
-            self.tree.quota.admitsLockAnnouncement()
+            self.tree.quota.admitsLockChange()
         else { return }
         self.tree.propagate(folders, FolderDelta())
-        self.tree.announcements.contents.insert(number)
+        self.tree.itemInvalidations.contents.insert(number)
     }
 
     /// Releases some of the locks on an item and its descendants, or in the whole drive if `items`
@@ -60,7 +60,7 @@ struct DriveLocks {
         where row.locks.isEmpty || row.locks.contains(where: isReleased) {
             // Known bug: ops/reference/known-bugs.md#late-changes-to-locks
             // Many locks in deep folders must not push a revocation over its budget.
-            try self.update(row.key, announces: self.tree.entry.hasSpareRows) { locks in
+            try self.update(row.key, notifies: self.tree.entry.hasSpareRows) { locks in
                 locks.filter { !isReleased($0) }
             }
         }

@@ -4,7 +4,7 @@ import Wire
 
 /// A user's notifications.
 ///
-/// The inbox of `UserName.everyone` holds the *announcements*, which readers merge into each user's
+/// The inbox of `UserName.everyone` holds the *broadcasts*, which readers merge into each user's
 /// own. A user gets a copy only by marking one as read. See ops/design/share.md.
 @Wire public struct Inbox: WireMessage, Equatable {
     /// Beyond this, an entry is dropped for each new one.
@@ -13,7 +13,7 @@ import Wire
     private static let entriesPerSender = 10
 
     /// More than the number of sections of the configuration, each of which has at most one.
-    public static let maxAnnouncements = 16
+    public static let maxBroadcasts = 16
 
     /// The entries, newest first.
     @Limit(Self.maxEntries) public fileprivate(set) var entries: [Entry] = []
@@ -27,10 +27,10 @@ import Wire
         public fileprivate(set) var isRead = false
     }
 
-    /// Returns the inbox with those of the announcements that it lacks, unread and placed by time.
-    public func merging(_ announcements: [Entry]) -> Inbox {
+    /// Returns the inbox with those of the broadcasts that it lacks, unread and placed by time.
+    public func merging(_ broadcasts: [Entry]) -> Inbox {
         var inbox = self
-        for new in announcements where inbox.add(new.notification, as: new.id) {
+        for new in broadcasts where inbox.add(new.notification, as: new.id) {
             let entry = inbox.entries.removeFirst()
             let index = inbox.entries.firstIndex { $0.notification.time <= new.notification.time }
             inbox.entries.insert(entry, at: index ?? inbox.entries.endIndex)
@@ -66,7 +66,7 @@ import Wire
     }
 
     /// A flood from one sender or of one kind must not push out the others, such as a password
-    /// reset. Without such a sender, read entries go first. Announcements go last, since they
+    /// reset. Without such a sender, read entries go first. Broadcasts go last, since they
     /// would return as unread.
     private mutating func evict() {
         let events = self.entries.map(\.notification)
@@ -98,7 +98,7 @@ extension Inbox {
 
     fileprivate func write(of user: UserName, in entry: OpenEntry) {
         entry.put(Tables.inboxes[user.drive], self)
-        entry.announceAccount(of: user)
+        entry.invalidateAccount(of: user)
     }
 }
 
@@ -133,7 +133,7 @@ extension Inbox {
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let event = self.notification
         let user = try entry.view.users.user(self.user)
-        // Even if somebody has taken that name, nothing else may get in among the announcements.
+        // Even if somebody has taken that name, nothing else may get in among the broadcasts.
         guard self.user == .everyone ? event.kind == .configChanged : user?.isRemoved == false
         else { return .noSuchUser }
         var inbox = try Inbox(of: self.user, in: entry.view)
@@ -160,8 +160,8 @@ extension Inbox {
 
     @Label("_") @Limit(Inbox.maxEntries) public let ids: [VersionID]
     @Label("of") public let user: UserName
-    /// The announcements among `ids`.
-    @Limit(Inbox.maxAnnouncements) public var announcements: [Inbox.Entry] = []
+    /// The broadcasts among `ids`.
+    @Limit(Inbox.maxBroadcasts) public var broadcasts: [Inbox.Entry] = []
 
     public enum Outcome: UInt8, CommandOutcome {
         case inboxUpdated = 110
@@ -171,7 +171,7 @@ extension Inbox {
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let before = try Inbox(of: self.user, in: entry.view)
-        var inbox = before.merging(self.announcements)
+        var inbox = before.merging(self.broadcasts)
         for index in inbox.entries.indices where self.ids.contains(inbox.entries[index].id) {
             inbox.entries[index].isRead = true
         }

@@ -36,7 +36,7 @@ import Wire
         try entry.set(key, to: share)
         // Whoever has declined a share isn't woken by its sender's changes.
         if share.state != .declined || share.revoked != nil || !share.answers.isEmpty {
-            entry.announceAccount(of: notice.recipient)
+            entry.invalidateAccount(of: notice.recipient)
         }
         if current == nil, notice.role != nil {
             try entry.notifications.queue(
@@ -83,7 +83,7 @@ import Wire
                 + [Share.Answer(member: self.user, isDeclined: self.isDeclined)]
         }
         try entry.set(key, to: share)
-        entry.announceAccount(of: self.user)
+        entry.invalidateAccount(of: self.user)
         return .shareRecorded
     }
 }

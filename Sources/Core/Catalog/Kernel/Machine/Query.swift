@@ -25,10 +25,10 @@ public protocol Query: WireMessage, Equatable {
     /// bucket keys only for authorized requests, and never get the keys of users or links.
     static func withoutSecrets(_ answer: Answer) -> Answer
 
-    /// Returns the invalidations by which the group announces that a result no longer gives access,
-    /// or no longer names the same content. By default it is `nil`: a change may go unannounced, so
+    /// Returns the invalidations by which the group reports that a result no longer gives access,
+    /// or no longer names the same content. By default it is `nil`: a change may cause none, so
     /// nothing that depends on the result gets a lease.
-    func announcements(of result: QueryResult<Answer>) -> [Invalidation]?
+    func invalidations(of result: QueryResult<Answer>) -> [Invalidation]?
 
     // The answer's codec. The defaults cover a `WireMessage`, an array of them, and bytes.
 
@@ -38,7 +38,7 @@ public protocol Query: WireMessage, Equatable {
 
 extension Query {
     public var slot: Slot? { nil }
-    public func announcements(of result: QueryResult<Answer>) -> [Invalidation]? { nil }
+    public func invalidations(of result: QueryResult<Answer>) -> [Invalidation]? { nil }
     public static func withoutSecrets(_ answer: Answer) -> Answer { answer }
 }
 
@@ -108,9 +108,9 @@ public struct AnyQuery: Equatable, Sendable {
     public var rules: QueryRules { type(of: self.query).rules }
     public var slot: Slot? { self.query.slot }
 
-    /// See `Query.announcements`.
-    public func announcements(of answer: CatalogAnswer) -> [Invalidation]? {
-        self.query.announcements(ofAny: answer)
+    /// See `Query.invalidations`.
+    public func invalidations(of answer: CatalogAnswer) -> [Invalidation]? {
+        self.query.invalidations(ofAny: answer)
     }
 
     public static func == (a: Self, b: Self) -> Bool { a.query.isEqual(to: b.query) }
@@ -119,8 +119,8 @@ public struct AnyQuery: Equatable, Sendable {
 extension Query {
     fileprivate func isEqual(to other: any Query) -> Bool { (other as? Self) == self }
 
-    fileprivate func announcements(ofAny answer: CatalogAnswer) -> [Invalidation]? {
-        answer.result(of: Self.self).flatMap(self.announcements)
+    fileprivate func invalidations(ofAny answer: CatalogAnswer) -> [Invalidation]? {
+        answer.result(of: Self.self).flatMap(self.invalidations)
     }
 
     func anyAnswer(from view: CatalogView) throws(StoreError) -> CatalogAnswer {

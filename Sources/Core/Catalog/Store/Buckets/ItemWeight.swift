@@ -20,7 +20,7 @@ enum ItemWeight {
     /// in rows and keys, so the hash must never change.
     ///
     /// - Parameter kind: Separates activities that must not use up each other's ration. For
-    ///   changes, it is 0 for the user's own, 1 for those through a link, and 2 for announcing
+    ///   changes, it is 0 for the user's own, 1 for those through a link, and 2 for those to
     ///   locks. For audit entries, it is the `AuditAction`.
     static func sender(_ user: UserName?, kind: UInt8) -> UInt64 {
         StableHash.of([kind] + Array((user?.text ?? "").utf8))

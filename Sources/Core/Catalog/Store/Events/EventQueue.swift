@@ -145,7 +145,7 @@ extension Objects {
     /// - Parameters:
     ///   - head: The version that was created or changed.
     ///   - version: Otherwise, the version that was removed, or the new delete marker.
-    func announce(
+    func queueEvent(
         _ kind: BucketEvent.Kind, _ head: ObjectHead? = nil, version: VersionID? = nil,
         of key: ObjectKey, in bucket: Bucket
     ) throws(StoreError) {

@@ -147,7 +147,7 @@ struct LifecycleVisit {
     }
 
     private func record(_ kind: BucketEvent.Kind, of version: VersionID?) throws(StoreError) {
-        try self.entry.objects.announce(kind, version: version, of: self.key, in: self.bucket)
+        try self.entry.objects.queueEvent(kind, version: version, of: self.key, in: self.bucket)
         var usage = try self.entry.view.usage(of: self.bucket.name, ownedBy: self.bucket.owner)
         (usage.expiredCount, usage.lastExpired) = (usage.expiredCount &+ 1, self.entry.now)
         self.entry.quotas.set(usage)

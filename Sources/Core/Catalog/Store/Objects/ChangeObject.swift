@@ -65,7 +65,7 @@ import Wire
             try ObjectExpiry.review(self.key, in: bucket, entry)
         }
         if case .tags(let tags) = self.change {
-            try entry.objects.announce(
+            try entry.objects.queueEvent(
                 tags.isEmpty ? .deleteTags : .putTags, head, of: self.key, in: bucket)
         }
         if var event = self.audit {

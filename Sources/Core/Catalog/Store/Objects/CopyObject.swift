@@ -52,7 +52,7 @@ import Wire
         var head = source.copied(as: entry.version(in: bucket), at: entry.now, self.attributes)
         head.attributes.controls = self.controls
         try entry.objects.makeCurrent(head, of: self.key, in: bucket)
-        try entry.objects.announce(.copy, head, of: self.key, in: bucket)
+        try entry.objects.queueEvent(.copy, head, of: self.key, in: bucket)
         return .stored(head.version, at: head.modified)
     }
 }

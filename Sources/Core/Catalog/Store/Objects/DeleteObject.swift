@@ -28,7 +28,7 @@ import Wire
         if let refusal: Outcome = self.precondition.refusal(for: current) { return refusal }
         let marker = try entry.objects.deleteCurrent(current, of: self.key, in: bucket)
         if current != nil || marker != nil {
-            try entry.objects.announce(
+            try entry.objects.queueEvent(
                 marker == nil ? .delete : .deleteMarker, version: marker, of: self.key, in: bucket)
         }
         // The key's latest version may have changed, and with it when a lifecycle rule applies.

@@ -37,7 +37,7 @@ import Wire
         if let current, VersionName(of: current.version) == self.version {
             entry.delete(Tables.heads[name, key.utf8])
             try objects.release(current, of: key, in: name)
-            try objects.announce(.delete, version: current.version, of: key, in: bucket)
+            try objects.queueEvent(.delete, version: current.version, of: key, in: bucket)
             try objects.restoreLatest(of: key, in: name, olderThan: current.version)
             entry.invalidate(.object(name, key))
             return .versionDeleted(wasMarker: false)
@@ -46,7 +46,7 @@ import Wire
             return .versionDeleted(wasMarker: false)
         }
         try objects.delete(older, of: key, in: name)
-        try objects.announce(.delete, version: older.id, of: key, in: bucket)
+        try objects.queueEvent(.delete, version: older.id, of: key, in: bucket)
         guard case .deleteMarker = older else { return .versionDeleted(wasMarker: false) }
         // Without a head, the latest version was a delete marker. If it was this one, the version
         // that it hid becomes current.

@@ -62,7 +62,7 @@ import Wire
             etag: self.etag, sha256: self.sha256, checksums: self.checksums,
             attributes: self.attributes)
         try entry.objects.makeCurrent(head, of: self.key, in: bucket)
-        try entry.objects.announce(self.event, head, of: self.key, in: bucket)
+        try entry.objects.queueEvent(self.event, head, of: self.key, in: bucket)
         return .stored(head.version, at: head.modified)
     }
 

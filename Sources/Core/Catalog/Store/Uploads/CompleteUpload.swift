@@ -83,7 +83,7 @@ import Wire
             attributes: upload.attributes)
         if !upload.isImplicit { try entry.uploads.recordCompletion(head, of: upload, in: name) }
         try entry.objects.makeCurrent(head, of: self.key, in: bucket)
-        try entry.objects.announce(
+        try entry.objects.queueEvent(
             upload.isImplicit ? self.event : .multipartUpload, head, of: self.key, in: bucket)
         return .stored(head.version, at: head.modified)
     }

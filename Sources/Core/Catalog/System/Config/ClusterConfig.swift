@@ -15,8 +15,8 @@ import Wire
     public internal(set) var revision: UInt64 = 0
     /// The log time of the last change. Compare `revision` for order.
     public internal(set) var changed: Timestamp? = nil
-    /// The revision that last changed a field with `ConfigField.isAnnounced`, or 0.
-    public internal(set) var announced: UInt64 = 0
+    /// The revision that last changed a field with `ConfigField.isBroadcast`, or 0.
+    public internal(set) var broadcastRevision: UInt64 = 0
 }
 
 /// A section's values, with its defaults filled in.

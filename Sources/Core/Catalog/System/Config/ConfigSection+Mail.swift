@@ -4,7 +4,7 @@ import Primitives
 
 extension ConfigSection {
     /// Whoever controls the server or the sender's mailbox can read reset links, so a change of
-    /// those is announced to all users.
+    /// those is broadcast to all users.
     public static let mail = ConfigSection(
         "mail", title: "Email",
         help: "An SMTP server sends invitations, password resets, notifications and share links.",
@@ -12,7 +12,7 @@ extension ConfigSection {
             ConfigField(
                 "host", .text, label: "SMTP server",
                 help: "Such as smtp.example.com. Without it, no email is sent.",
-                erasesSecret: true, isAnnounced: true,
+                erasesSecret: true, isBroadcast: true,
                 rule: {
                     let url = HTTPURL("http://" + ($0.containsByte(":") ? "[\($0)]" : $0))
                     return url?.host == $0.lowercased() && url?.target == "/"
@@ -24,15 +24,15 @@ extension ConfigSection {
             ConfigField(
                 "port", .number(1...65_535), label: "Port",
                 help: "By default 587 with starttls, and 465 with tls.", erasesSecret: true,
-                isAnnounced: true),
+                isBroadcast: true),
             ConfigField(
                 "username", .text, label: "Username", help: "Empty if the server needs none.",
-                isAnnounced: true),
+                isBroadcast: true),
             ConfigField("password", .secret, label: "Password"),
             ConfigField(
                 "from", .text, label: "Sender's address",
                 help: "The server must allow it. Undeliverable email returns to it.",
-                isAnnounced: true,
+                isBroadcast: true,
                 rule: { Mailbox($0) == nil ? "an address such as files@example.com" : nil }),
             ConfigField("from_name", .text, label: "Sender's name", defaultValue: "Holdfast"),
             ConfigField(

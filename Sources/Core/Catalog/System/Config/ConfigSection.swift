@@ -81,8 +81,8 @@ import Wire
     public private(set) var defaultValue: String = ""
     /// Whether a change erases the section's secret, which must not be sent to another server.
     public private(set) var erasesSecret: Bool = false
-    /// Whether a change moves `ConfigRow.announced`.
-    public private(set) var isAnnounced: Bool = false
+    /// Whether a change is broadcast to all users. See `ConfigRow.broadcastRevision`.
+    public private(set) var isBroadcast: Bool = false
     /// Checks a text, or each of the lines. If it is invalid, returns what it "must be".
     public private(set) var rule: (@Sendable (String) -> String?)? = nil
     /// Returns what administrators may see of a line, if not all of it.

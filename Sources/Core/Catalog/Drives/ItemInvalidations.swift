@@ -5,8 +5,8 @@ import Primitives
 //
 // A listener of item X depends on X's own row, which changes with everything below it, and on the
 // *placement* of X and each ancestor: its parent, whether it is in the trash, and its grants. So a
-// write to `private/a` announces the contents of `a` and `private`, and wakes no listener of
-// `shared`. Deleting `work` announces its placement, which wakes those of `work/shared`.
+// write to `private/a` invalidates the contents of `a` and `private`, and wakes no listener of
+// `shared`. Deleting `work` invalidates its placement, which wakes those of `work/shared`.
 //
 // Log entries store these as `Invalidation.file`, with numbers that no item has.
 
@@ -28,7 +28,7 @@ extension Invalidation {
 }
 
 /// The items of one drive whose listeners an entry wakes.
-struct ItemAnnouncements {
+struct ItemInvalidations {
     /// An entry with more invalidations wakes all listeners of the drive instead. Far more would
     /// make the edges drop all that they have cached from the group.
     private static let maxPerEntry = 1_024
@@ -45,7 +45,7 @@ struct ItemAnnouncements {
         }
     }
 
-    func announce(of drive: BucketName, in entry: OpenEntry) {
+    func issue(for drive: BucketName, in entry: OpenEntry) {
         let count = self.contents.count + self.placements.count
         guard count > 0 else { return }
         guard entry.invalidationCount + count <= Self.maxPerEntry else {

@@ -12,7 +12,7 @@ import Simulation
 import TestSupport
 import Testing
 
-@Suite struct AnnouncementTests {
+@Suite struct BroadcastTests {
     private static func changeServer(to host: String, _ testbed: Testbed) async throws {
         try await testbed.configure(.mail, ["host": host, "from": "files@example.com"])
         try await testbed.simulator.loop.sleep(for: .seconds(2))
