@@ -17,7 +17,7 @@ public struct DeletionGuard: Equatable, Sendable {
     private static let window = Duration.seconds(600)
     /// Deletions that follow held ones this closely are part of the same action.
     private static let maxGap = Duration.seconds(5)
-    private static let maxCensuses = 32
+    private static let maxTallies = 32
 
     @Wire struct Approval: WireMessage, Equatable {
         let time: Timestamp
@@ -25,7 +25,7 @@ public struct DeletionGuard: Equatable, Sendable {
     }
 
     /// How many items the folder had at one time. IDs ascend, so those items' are below `nextID`.
-    @Wire struct Census: WireMessage, Equatable {
+    @Wire struct Tally: WireMessage, Equatable {
         let time: Timestamp
         let nextID: EntryID
         let itemCount: UInt64
@@ -39,7 +39,7 @@ public struct DeletionGuard: Equatable, Sendable {
     private var lastHeld: Timestamp?
     private var approvals: [Approval] = []
     /// Oldest first.
-    private var censuses: [Census] = []
+    private var tallies: [Tally] = []
 
     public init() {}
 
@@ -51,16 +51,16 @@ public struct DeletionGuard: Equatable, Sendable {
 
     /// Records that the folder has `itemCount` items, whose IDs are below `nextID`.
     public mutating func count(_ itemCount: Int, before nextID: EntryID, at now: Timestamp) {
-        let census = Census(time: now, nextID: nextID, itemCount: UInt64(clamping: itemCount))
-        let last = self.censuses.last
-        guard last?.nextID != nextID || last?.itemCount != census.itemCount else { return }
-        self.censuses.append(census)
+        let tally = Tally(time: now, nextID: nextID, itemCount: UInt64(clamping: itemCount))
+        let last = self.tallies.last
+        guard last?.nextID != nextID || last?.itemCount != tally.itemCount else { return }
+        self.tallies.append(tally)
         self.expire(at: now)
-        guard self.censuses.count > Self.maxCensuses else { return }
+        guard self.tallies.count > Self.maxTallies else { return }
         // The one that has the fewest new items says the least.
-        let ids = self.censuses.map(\.nextID.rawValue)
+        let ids = self.tallies.map(\.nextID.rawValue)
         let inner = ids.indices.dropFirst().dropLast()
-        self.censuses.remove(at: inner.min { ids[$0] &- ids[$0 - 1] < ids[$1] &- ids[$1 - 1] } ?? 0)
+        self.tallies.remove(at: inner.min { ids[$0] &- ids[$0 - 1] < ids[$1] &- ids[$1 - 1] } ?? 0)
     }
 
     /// Returns those of the `due` deletions that may be sent.
@@ -93,17 +93,17 @@ public struct DeletionGuard: Equatable, Sendable {
         if deleted > Self.maxItems || isMost(deleted, of: total + self.approvals.count) {
             return true
         }
-        return self.censuses.contains { census in
-            let since = self.approvals.filter { $0.time >= census.time }.map(\.id) + new
-            return isMost(since.count { $0 < census.nextID }, of: Int(clamping: census.itemCount))
+        return self.tallies.contains { tally in
+            let since = self.approvals.filter { $0.time >= tally.time }.map(\.id) + new
+            return isMost(since.count { $0 < tally.nextID }, of: Int(clamping: tally.itemCount))
         }
     }
 
     private mutating func expire(at now: Timestamp) {
         self.approvals.removeAll { now - $0.time > Self.window }
-        // A census holds until the next one.
-        while self.censuses.count > 1, now - self.censuses[1].time > Self.window {
-            self.censuses.removeFirst()
+        // A tally holds until the next one.
+        while self.tallies.count > 1, now - self.tallies[1].time > Self.window {
+            self.tallies.removeFirst()
         }
     }
 }
@@ -115,18 +115,18 @@ extension DeletionGuard {
         @Limit(Int.max) let heldMoves: [EntryID]
         let lastHeld: Timestamp?
         @Limit(Int.max) let approvals: [Approval]
-        @Limit(Int.max) let censuses: [Census]
+        @Limit(Int.max) let tallies: [Tally]
     }
 
     var row: Row {
         Row(
             held: self.held.sorted(), heldMoves: self.heldMoves, lastHeld: self.lastHeld,
             approvals: self.approvals,
-            censuses: self.censuses)
+            tallies: self.tallies)
     }
 
     init(_ row: Row) {
         (self.held, self.heldMoves, self.lastHeld) = (Set(row.held), row.heldMoves, row.lastHeld)
-        (self.approvals, self.censuses) = (row.approvals, row.censuses)
+        (self.approvals, self.tallies) = (row.approvals, row.tallies)
     }
 }

@@ -37,14 +37,14 @@ package enum UsageChecker {
             }
             var expected: [ItemType: UInt64] = [:]
             for file in try await Self.files(in: drive.name, of: owner, cluster, deadline) {
-                if let type = FileCensus.countedType(of: file) {
+                if let type = FileTypeCounts.countedType(of: file) {
                     expected[type, default: 0] += file.bytes
                 }
             }
             let counted = Dictionary(
-                uniqueKeysWithValues: (space.census?.types ?? []).map { ($0.type, $0.bytes) })
+                uniqueKeysWithValues: (space.typeCounts?.types ?? []).map { ($0.type, $0.bytes) })
             if !space.history.isComplete || counted != expected {
-                violations.append("the census of \(drive.name) differs from its files")
+                violations.append("the type counts of \(drive.name) differ from its files")
             }
             fileBytes += space.history.current.files
         }

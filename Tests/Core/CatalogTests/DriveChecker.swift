@@ -87,7 +87,7 @@ struct DriveChecker {
             try self.group.view.heldBytes(of: UploadName(bucket: self.drive, id: upload.id))
         }
         try #require(row.historyItems == versions.reduce(trashItems) { $0 + $1.weight })
-        if let census = row.census, census.isComplete { try self.check(census, versions) }
+        if let counts = row.typeCounts, counts.isComplete { try self.check(counts, versions) }
         try #require(row.trashBytes == trashBytes)
         try #require(row.versionBytes == versions.reduce(0) { $0 + $1.chargedBytes })
         // The owner's buckets also count as reserved bytes.
@@ -96,15 +96,15 @@ struct DriveChecker {
     }
 
     /// Recounts the files by type, and what is ranked by size.
-    private func check(_ census: FileCensus, _ versions: [FileVersion]) throws {
+    private func check(_ counts: FileTypeCounts, _ versions: [FileVersion]) throws {
         var (files, bytes) = ([ItemType: UInt64](), [ItemType: UInt64]())
         for item in self.items.values {
-            guard let type = FileCensus.countedType(of: item) else { continue }
+            guard let type = FileTypeCounts.countedType(of: item) else { continue }
             files[type, default: 0] += 1
             bytes[type, default: 0] += item.bytes
         }
-        try #require(census.types.count == files.count)
-        for total in census.types {
+        try #require(counts.types.count == files.count)
+        for total in counts.types {
             try #require(total.files == files[total.type] && total.bytes == bytes[total.type])
         }
         let ranked = self.items.values.filter { $0.isPresent && $0.number != .root }.map(\.bytes)

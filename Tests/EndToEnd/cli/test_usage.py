@@ -20,7 +20,7 @@ def test_an_owner_gets_each_report_as_a_table_json_and_csv(ada):
         ada.put(path, text)
     ada.run("link", film)
     # A group's first drive is counted when it gets its coverage, well before the first sampling.
-    wait_for("the census", lambda: ada.json("usage")[0]["complete"], 10)
+    wait_for("the counts by type", lambda: ada.json("usage")[0]["complete"], 10)
 
     summary = cells(ada.run("usage"))
     assert all(row in summary for row in (["files", "110.0 kB"], ["trash", "0 B"], ["video", "1", "90.0 kB"]))

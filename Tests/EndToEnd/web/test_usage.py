@@ -38,7 +38,7 @@ def test_an_owner_finds_what_takes_space_and_frees_it(cluster, user, sign_in):
     put(user, f"{user.name}/trip/film.mp4", 900_000)
     put(user, f"{user.name}/work/offer, final.pdf", 300_000)
     put(user, f"{user.name}/work/offer, final.pdf", 200_000, status=200)
-    wait_for("the census", lambda: user.send("GET", f"drives/{user.name}/usage")["complete"], LAG_SECONDS)
+    wait_for("the counts by type", lambda: user.send("GET", f"drives/{user.name}/usage")["complete"], LAG_SECONDS)
     ada = sign_in(user)
     assert not any("charts.js" in request.url for request in ada.requests)
     ada.open("1.1 MB of 10 MB used")

@@ -37,7 +37,7 @@ struct UsageSampling: LeaderDuty {
             start = applied
         }
         guard var due = try await self.due(after: last) else { return nil }
-        let hadCensus = due.isCounting
+        let wasCounting = due.isCounting
         if !due.stale.isEmpty {
             guard await lead.propose([AnyCommand(SampleDrives(due.stale))]) != nil,
                 let sampled = try await self.due(after: last)
@@ -45,7 +45,7 @@ struct UsageSampling: LeaderDuty {
             // What a full page leaves out waits for the next pass, which these commands cause.
             (due.undelivered, due.isCounting) = (sampled.undelivered, sampled.isCounting)
         }
-        let isCounting = due.isCounting || hadCensus && due.last != nil
+        let isCounting = due.isCounting || wasCounting && due.last != nil
         guard await self.deliver(due.undelivered, isCounting: isCounting) else { return nil }
         // A drive's files are still being counted, so the next step repeats this page.
         if due.isCounting { return Self.stepPause }

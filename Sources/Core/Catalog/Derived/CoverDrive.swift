@@ -12,7 +12,7 @@ import Wire
     public typealias Outcome = AdvanceWork.Outcome
     private static let maxDrivesRead = 2_000
     private static let maxCommands = 64
-    /// The rows that a command counts for a `FileCensus`. `SampleDrives` counts the rest.
+    /// The rows that a command counts for `FileTypeCounts`. `SampleDrives` counts the rest.
     private static let maxCounted = 32
 
     @Label("_") public let drive: BucketName
@@ -52,10 +52,10 @@ import Wire
         let old = tree.drive.derived.coverage
         let isNewer = self.coverage.revision > old.revision
         tree.drive.derived.coverage = old.updated(to: self.coverage)
-        if tree.drive.census == nil {
+        if tree.drive.typeCounts == nil {
             // Releases up to 0.2.0 have stored drives without one.
             var left = Self.maxCounted
-            try tree.census.resume(&left)
+            try tree.spaceCounter.resume(&left)
         }
         try tree.scans.policyChanged(from: old.scan)
         var kinds: [WorkKind] = isNewer ? [.thumbnails] : []

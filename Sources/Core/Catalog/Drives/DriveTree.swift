@@ -63,7 +63,7 @@ public final class DriveTree {
         entry.invalidate(.bucket(name))
         var drive = Drive(quotaBytes: quotaBytes)
         drive.derived.coverage = try entry.view.coverageOfNewDrives()
-        drive.derived.census = FileCensus()
+        drive.derived.typeCounts = FileTypeCounts()
         entry.put(Tables.drives[name], drive)
         try entry.tree(of: name)?.write(
             Item(
@@ -80,7 +80,7 @@ public final class DriveTree {
     var watch: MassChangeWatch { MassChangeWatch(tree: self) }
     var claims: DriveClaims { DriveClaims(tree: self) }
     var editing: EditingRows { EditingRows(tree: self) }
-    var census: DriveCensus { DriveCensus(tree: self) }
+    var spaceCounter: SpaceCounter { SpaceCounter(tree: self) }
     var locks: DriveLocks { DriveLocks(tree: self) }
     /// The subject of the running command, if it has one.
     var subject: Subject? { (self.entry.command as? any SubjectCommand)?.subject }
@@ -250,7 +250,7 @@ public final class DriveTree {
     private func writeRows(_ item: Item, _ before: Item?) {
         self.isChanged = true
         self.itemInvalidations.note(item, over: before)
-        self.census.count(item, over: before)
+        self.spaceCounter.count(item, over: before)
         let entry = self.entry
         if self.drive.hasWebhooks, item.isFolder { self.changedFolders.insert(item.number) }
         if let before, item.isFolder, before.change.entry != item.change.entry || !item.isPresent {

@@ -78,7 +78,7 @@ struct HistoryAllowance {
         let key = Tables.fileVersions[tree.name, item, head.version]
         self.recharge(from: 0, to: version.chargedBytes, items: Int64(version.weight))
         try tree.entry.add(key, version)
-        tree.census.rank(version, over: nil, of: item)
+        tree.spaceCounter.rank(version, over: nil, of: item)
         tree.noteRetention(days: version.retentionDays, since: version.replaced)
         let indexKey = Tables.history[tree.name, version.replaced, key.name].bytes
         if KeyOrder.precedes(indexKey, tree.drive.evictionCursor) {
@@ -99,7 +99,7 @@ struct HistoryAllowance {
         try entry.set(key, to: nil)
         let (drive, file, id) = try key.fields(in: Tables.fileVersions)
         self.tree.invalidate(only: file)
-        self.tree.census.rank(nil, over: version, of: file)
+        self.tree.spaceCounter.rank(nil, over: version, of: file)
         guard !head.isInline else { return }
         let rest = Tables.fileVersions.prefix(drive, file).after((drive, file, id))
         guard let row = try entry.view.scan(rest).next() else { return }

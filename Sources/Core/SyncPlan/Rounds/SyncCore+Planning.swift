@@ -146,12 +146,12 @@ extension SyncCore {
         }
         self.schedule.readOnly = plan.readOnly
         self.trees.deletionGuard.heldMoves = plan.heldMoves
-        self.takeCensus()
+        self.tallyItems()
         self.runNext([.finishPlan(began: start)])
     }
 
     /// Tells the deletion guard how many items the folder has, with those that are yet to be sent.
-    private func takeCensus() {
+    private func tallyItems() {
         let unsent = self.trees.openIDs.count {
             self.trees[$0].map { $0.local != nil && $0.remote == nil } == true
         }

@@ -28,7 +28,7 @@ enum UsageOperations {
         // A user's traffic covers all drives, and so does a team's, so managers get neither.
         let isOwn = try request.subject.user.drive == drive
         let days = self.describe(space.history, count: count, hasActivity: isOwn, request)
-        let types = (space.census?.types ?? []).sorted { $0.bytes > $1.bytes }.map {
+        let types = (space.typeCounts?.types ?? []).sorted { $0.bytes > $1.bytes }.map {
             DriveUsageDocument.FileType(type: "\($0.type)", files: $0.files, bytes: $0.bytes)
         }
         guard try self.wantsCSV(request) else {

@@ -54,7 +54,9 @@ extension DriveWorld {
 
     private func types() throws -> [String] {
         try DriveChecker(ada.drive, in: self.world.group).checkSums()
-        return unwrap(try self.space().census).types.map { "\($0.type) \($0.files) \($0.bytes)" }
+        return unwrap(try self.space().typeCounts).types.map {
+            "\($0.type) \($0.files) \($0.bytes)"
+        }
     }
 
     private func largest(_ list: SizeRanking) throws -> [String] {
@@ -98,7 +100,7 @@ extension DriveWorld {
 
     @Test func `older files are counted once, although they change meanwhile`() throws {
         try self.world.group.rewriteRow(inTable: 0x49) { (drive: inout Drive) in
-            drive.derived.census = nil
+            drive.derived.typeCounts = nil
         }
         for number in 0..<1_100 { try self.put("old/\(number).pdf", 20_000) }
         try self.put("old/0.pdf", 20_000)

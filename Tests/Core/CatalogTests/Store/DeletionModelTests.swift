@@ -10,7 +10,7 @@ import Testing
 /// proposed, a referenced chunk must never be deleted.
 @Suite struct DeletionModelTests {
     /// The referenced chunks, collected independently of the reference counts.
-    private struct Census: ReferenceCounting {
+    private struct References: ReferenceCounting {
         var named: Set<ChunkKey> = []
         var rows: [ChunkKey: ChunkRow] = [:]
 
@@ -130,12 +130,12 @@ import Testing
     }
 
     private func check(_ group: CatalogGroup, _ deleted: Set<ChunkKey>) throws {
-        let census = try group.recount(Census())
-        #expect(census.named.isDisjoint(with: deleted))
+        let references = try group.recount(References())
+        #expect(references.named.isDisjoint(with: deleted))
         try expectEqual(group.recount(ReferenceSums()).differing, [])
         var told: [NodeID: Set<ChunkKey>] = [:]
-        for (key, row) in census.rows {
-            #expect(census.named.contains(key) == (row.references > 0), "\(key)")
+        for (key, row) in references.rows {
+            #expect(references.named.contains(key) == (row.references > 0), "\(key)")
             if case .authorized(let holders) = row.lifecycle {
                 #expect(!holders.isEmpty && holders == Set(holders).sorted())
                 for holder in holders { told[holder, default: []].insert(key) }
@@ -152,13 +152,13 @@ import Testing
             }
             expectEqual(Set(page.chunks), told[node, default: []])
         }
-        try self.checkQueues(group, census)
+        try self.checkQueues(group, references)
     }
 
     /// Checks that each chunk is in exactly the queues that its state requires.
-    private func checkQueues(_ group: CatalogGroup, _ census: Census) throws {
+    private func checkQueues(_ group: CatalogGroup, _ references: References) throws {
         for queue in ChunkQueue.allCases {
-            let waiting = census.rows.filter { _, row in
+            let waiting = references.rows.filter { _, row in
                 switch (queue, row.lifecycle) {
                 case (.unreferenced, .unreferenced), (.markedForDeletion, .markedForDeletion),
                     (.deleted, .deleted):

@@ -68,7 +68,7 @@ import Wire
     }
 }
 
-/// Samples drives whose sizes have changed, continues their census, and confirms deliveries.
+/// Samples drives whose sizes have changed, counts more of their files, and confirms deliveries.
 @Wire public struct SampleDrives: Command {
     public static let rules = CommandRules(
         tag: 44, scope: .dataGroups, proposer: .leader, isIdempotent: true, grows: true)
@@ -89,7 +89,7 @@ import Wire
     public struct Due: Sendable {
         public var stale: [BucketName] = []
         public var undelivered: [RecordUsageSamples.Entry] = []
-        /// Whether a drive's census is incomplete.
+        /// Whether a drive's `FileTypeCounts` are incomplete.
         public var isCounting = false
         /// The drive after which to continue, or `nil` at the end.
         public var last: BucketName?
@@ -113,7 +113,7 @@ import Wire
             guard let sample = try UsageSample.current(of: name, after: old, in: view) else {
                 continue
             }
-            let isCounting = try row.value().census?.isComplete != true
+            let isCounting = try row.value().typeCounts?.isComplete != true
             due.isCounting = due.isCounting || isCounting
             let isStale = isCounting || sample != old
             if isStale { due.stale.append(name) }
@@ -147,8 +147,8 @@ import Wire
             {
                 try sample.store(after: old, in: entry)
             }
-            if try entry.view.drive(name).row()?.census?.isComplete != true {
-                try entry.tree(of: name)?.census.resume(&left)
+            if try entry.view.drive(name).row()?.typeCounts?.isComplete != true {
+                try entry.tree(of: name)?.spaceCounter.resume(&left)
             }
         }
         return .workRecorded

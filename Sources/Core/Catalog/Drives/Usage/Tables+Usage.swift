@@ -4,7 +4,7 @@ import Primitives
 /// The reports of usage. See `ops/design/usage.md`.
 extension Tables {
     /// A drive's items and old versions, by `SizeRanking` and size. It moves with its slot instead
-    /// of being derived from the items, because only drives with a `FileCensus` have it.
+    /// of being derived from the items, because only drives with `FileTypeCounts` have it.
     static let itemsBySize = IndexTable<
         Key3<InBucket, UInt8, Key3<Descending<UInt64>, ItemNumber, VersionID>>
     >(0xf0, section: 69, paidBy: [.each(items), .each(fileVersions)], restore: .unchanged)

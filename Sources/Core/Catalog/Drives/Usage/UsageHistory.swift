@@ -133,7 +133,7 @@ import Wire
     public let current: StoredBytes
     /// Newest first.
     @Limit(Int(UsageDay.maxDays)) public let days: [UsageDay]
-    /// Whether the files that are older than their drive's `FileCensus` have all been counted.
+    /// Whether the files that are older than their drive's `FileTypeCounts` have all been counted.
     public let isComplete: Bool
 
     /// Returns up to `count` days without gaps, oldest first, each with its closing storage.

@@ -14,7 +14,7 @@ import Wire
     @Wire public struct Answer: WireMessage, Equatable {
         public let history: UsageHistory
         public let quotaBytes: UInt64?
-        public let census: FileCensus?
+        public let typeCounts: FileTypeCounts?
     }
 
     public func answer(in drive: DriveView, from view: CatalogView) throws -> Answer {
@@ -22,9 +22,9 @@ import Wire
         guard let sample = try UsageSample.current(of: self.drive, after: nil, in: view) else {
             throw DriveRefusal.noSuchDrive
         }
-        let census = try drive.row()?.census
+        let typeCounts = try drive.row()?.typeCounts
         var history = try UsageSeries.drive(self.drive).history(
-            days: self.days, endingWith: sample.stored, isComplete: census?.isComplete == true,
+            days: self.days, endingWith: sample.stored, isComplete: typeCounts?.isComplete == true,
             in: view)
         // A user's traffic and active days cover all drives, so other managers don't get them.
         if !sample.isTeam, self.subject.user.drive != self.drive {
@@ -33,7 +33,7 @@ import Wire
                 days: history.days.map { UsageDay(number: $0.number, opening: $0.opening) },
                 isComplete: history.isComplete)
         }
-        return Answer(history: history, quotaBytes: sample.quotaBytes, census: census)
+        return Answer(history: history, quotaBytes: sample.quotaBytes, typeCounts: typeCounts)
     }
 }
 

@@ -10,7 +10,7 @@ import Wire
     /// The bytes of PDFs and grids, which share one allowance.
     var pdfBytes: UInt64 = 0
     var textBytes: UInt64 = 0
-    package var census: FileCensus?
+    package var typeCounts: FileTypeCounts?
     /// Whether the drive has ever had an `EditingRow`. If not, writes look for none.
     var wasEdited = false
     /// The bytes of editing states.

@@ -2,14 +2,14 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// A drive's files by type. Until a drive has one, no command writes to `Tables.itemsBySize` for
-/// it.
+/// A drive's files by type. Until a drive has these counts, no command writes to
+/// `Tables.itemsBySize` for it.
 ///
 /// Older files are counted in the order of their numbers, while users change them. A number never
 /// changes, so an item is in `types` exactly if its number is at most `countedThrough`. If the
 /// count has reached 500, renaming item 300 moves its bytes to another type. Renaming item 700
 /// changes nothing, and the count later finds it under its new name.
-@Wire public struct FileCensus: WireMessage, Equatable {
+@Wire public struct FileTypeCounts: WireMessage, Equatable {
     /// The number and size of the files of one type, including those in the trash.
     @Wire public struct Total: WireMessage, Equatable {
         public let type: ItemType
@@ -81,59 +81,60 @@ public enum SizeRanking: UInt8, CaseIterable, WireMessage {
 
 extension Drive {
     /// The drive's files by type, or `nil` if counting hasn't begun.
-    public var census: FileCensus? { self.derived.census }
+    public var typeCounts: FileTypeCounts? { self.derived.typeCounts }
 }
 
-/// Keeps a drive's `FileCensus` and its rankings by size.
-struct DriveCensus {
+/// Keeps a drive's `FileTypeCounts` and its rankings by size.
+struct SpaceCounter {
     let tree: DriveTree
 
-    /// Updates the census and the rankings for an item's row that is being written.
+    /// Updates the counts and the rankings for an item's row that is being written.
     func count(_ item: Item, over before: Item?) {
-        guard var census = self.tree.drive.census else { return }
+        guard var counts = self.tree.drive.typeCounts else { return }
         self.tree.entry.replace(
             SizeRanking.keys(of: before, in: self.tree.name),
             with: SizeRanking.keys(of: item, in: self.tree.name))
         guard !item.isFolder else { return }
-        if let before { census.add(before, sign: -1) }
-        census.add(item, sign: 1)
-        if census != self.tree.drive.census { self.tree.drive.derived.census = census }
+        if let before { counts.add(before, sign: -1) }
+        counts.add(item, sign: 1)
+        if counts != self.tree.drive.typeCounts { self.tree.drive.derived.typeCounts = counts }
     }
 
     /// Updates the ranking for an old version that is being added or deleted.
     func rank(_ version: FileVersion?, over before: FileVersion?, of file: ItemNumber) {
-        guard self.tree.drive.census != nil else { return }
+        guard self.tree.drive.typeCounts != nil else { return }
         self.tree.entry.replace(
             SizeRanking.keys(of: before, of: file, in: self.tree.name),
             with: SizeRanking.keys(of: version, of: file, in: self.tree.name))
     }
 
-    /// Begins or continues to count what was stored without a census, for up to `left` rows.
+    /// Begins or continues to count what was stored before the drive had counts, for up to
+    /// `left` rows.
     func resume(_ left: inout Int) throws(StoreError) {
-        var census =
-            self.tree.drive.census
-            ?? FileCensus(countedThrough: ItemNumber.none, rankedThrough: KeySuffix([]))
-        guard !census.isComplete else { return }
+        var counts =
+            self.tree.drive.typeCounts
+            ?? FileTypeCounts(countedThrough: ItemNumber.none, rankedThrough: KeySuffix([]))
+        guard !counts.isComplete else { return }
         let view = self.tree.entry.view
-        if let last = census.countedThrough {
+        if let last = counts.countedThrough {
             let cursor = view.scan(
                 Tables.itemLocations.prefix(self.tree.name).after((self.tree.name, last)))
             while left > 0 {
                 let row = try cursor.next()
-                census.countedThrough = try row?.fields().1
+                counts.countedThrough = try row?.fields().1
                 guard let row else { break }
                 left -= 1
                 guard let item = try self.tree.view.item(at: row.value()) else { continue }
-                census.add(item, sign: 1)
+                counts.add(item, sign: 1)
                 self.tree.entry.replace([], with: SizeRanking.keys(of: item, in: self.tree.name))
             }
         }
-        if let last = census.rankedThrough {
+        if let last = counts.rankedThrough {
             let rows = Tables.fileVersions.prefix(self.tree.name)
             let cursor = view.scan(rows.after(suffix: last.bytes))
             while left > 0 {
                 let row = try cursor.next()
-                census.rankedThrough = row.map {
+                counts.rankedThrough = row.map {
                     KeySuffix(Array($0.key.bytes[rows.prefix.count...]))
                 }
                 guard let row else { break }
@@ -143,6 +144,6 @@ struct DriveCensus {
                     [], with: SizeRanking.keys(of: version, of: file, in: self.tree.name))
             }
         }
-        self.tree.drive.derived.census = census
+        self.tree.drive.derived.typeCounts = counts
     }
 }
