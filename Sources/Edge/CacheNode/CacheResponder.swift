@@ -126,7 +126,7 @@ final class CacheResponder: HTTPResponder {
         let exchange = APIExchange(
             request, requestClass, transport, id: id, callTimeout: Self.publicTimeout,
             commonHeaders: self.commonHeaders, bucket: nil, publicURL: nil,
-            compression: self.compression)
+            compression: self.compression, cluster: nil)
         var outcome = Outcome.refused
         await exchange.serve(meter: self.meter) {
             do {

@@ -69,8 +69,11 @@ package final class EdgeNode: Sendable {
             environment: environment, audit: drives.reads, registry: registry, logger: logger)
         self.denials = DenialLog(
             environment, node: cluster.node, registry: registry, logger: logger, drives: drives)
+        let leases = LeaseTable(
+            access, capacityBytes: settings.leaseCacheBytes, denials: self.denials,
+            registry: registry)
         let gateway = Gateway(
-            drives, failures: self.failures, callTimeout: settings.callTimeout,
+            drives, leases: leases, failures: self.failures, callTimeout: settings.callTimeout,
             maxPublicCache: settings.maxPublicCache, registry: registry)
         self.limits = ClientLimits(
             requests: settings.clientRequests, bytes: settings.clientBytes,
@@ -98,10 +101,7 @@ package final class EdgeNode: Sendable {
                 gateway, region: settings.region,
                 acceptsSigV2Headers: settings.acceptsSigV2Headers),
             web: web, crossOrigin: CrossOriginGate(buckets: access.buckets), limits: self.limits,
-            leases: LeaseTable(
-                access, capacityBytes: settings.leaseCacheBytes, denials: self.denials,
-                registry: registry),
-            hot: HotPath(slices: access.slices, meter: meter, registry: registry),
+            leases: leases, hot: HotPath(slices: access.slices, meter: meter, registry: registry),
             metrics: EdgeMetrics(registry), meter: meter, traffic: drives.traffic,
             denials: self.denials, logger: logger,
             settings: settings)

@@ -22,7 +22,7 @@ import WebUI
 /// 2. A repeated download whose lease and bytes are in memory takes the hot path, `respondNow`,
 ///    which doesn't suspend.
 /// 3. Everything else goes through `route`, which applies the rate limit, the restrictions of cache
-///    nodes and CORS before the API sees it.
+///    nodes and CORS before the API sees it. If the API returns a `Download`, the router sends it.
 ///
 /// The hot path skips `route`. So a check that is added there must also hold for a reused lease, or
 /// keep its requests out of `respondNow`.
@@ -116,7 +116,8 @@ final class EdgeRouter: HTTPResponder {
         if hit != nil, transport.writtenBytes == nil { return }
         let exchange = APIExchange(
             request, requestClass, transport, id: id, callTimeout: self.callTimeout,
-            commonHeaders: headers, bucket: bucket, publicURL: url, compression: self.compression)
+            commonHeaders: headers, bucket: bucket, publicURL: url, compression: self.compression,
+            cluster: self.cluster)
         await exchange.serve(meter: self.meter) {
             defer {
                 if transport.pushSocket == nil { self.denials.record(exchange) }
@@ -198,21 +199,17 @@ final class EdgeRouter: HTTPResponder {
             if let wait = self.limits.admit(exchange) {
                 throw Refusal.tooMany("requests", waitSeconds: UInt64(wait.components.seconds + 1))
             }
-            let isPublic = exchange.requestClass.isPublic
             if let node = exchange.cacheNode?.node {
                 await self.leases.followAllGroups(on: exchange.loop)
                 if head.path.starts(with: "/_/".utf8), !hostNamesBucket {
                     return await self.leases.respond(to: exchange, of: node)
                 }
-                guard isPublic || self.cluster.cacheSite(of: node)?.allowsForwarding == true else {
+                guard exchange.requestClass.isPublic || !exchange.isFromUntrustedNode else {
                     throw Refusal(
                         .onlyDownloads, "This cache node serves only signed URLs and links")
                 }
             }
-            let bucketPath = exchange.requestClass.bucketNameOffset.map {
-                exchange.path.dropFirst($0)
-            }
-            if let bucketPath {
+            if let bucketPath = exchange.bucketPath {
                 let isAnswered = try await self.crossOrigin.apply(
                     to: exchange, bucketPath: bucketPath,
                     requiresRule: isPathStyleS3 && FilesAPI.mayHaveAnsweredPreflight(of: head))
@@ -222,7 +219,7 @@ final class EdgeRouter: HTTPResponder {
                 try exchange.decodeBody(isAllowed: type(of: api).acceptsCompressedBody(head))
             }
             if match == nil, case .unknown(let name) = host { throw Self.unknownHost(name) }
-            try await self.leases.respond(to: exchange, bucketPath: bucketPath, by: api)
+            try await self.answer(exchange, by: api)
         } catch {
             let isPage = isPathStyleS3 && Self.isUnsignedPageLoad(head)
             let refusal = Refusal(of: error)
@@ -241,6 +238,28 @@ final class EdgeRouter: HTTPResponder {
             }
         }
         if let refusal = exchange.replacement { await api.refuse(refusal, exchange) }
+    }
+
+    /// Answers a request from its lease, or else calls its API and sends the download, if any.
+    private func answer(_ exchange: APIExchange, by api: any EdgeAPI) async throws {
+        if try await self.leases.reuse(for: exchange) { return }
+        let basis = self.leases.makeBasis(for: exchange)
+        let count = exchange.commonHeaders.bytes.count
+        var download: Download?
+        var failure: (any Error)?
+        func run() async throws {
+            download = try await api.respond(to: exchange)
+            guard let download else { return }
+            try await self.leases.send(
+                download, to: exchange, basis: basis, commonHeaderBytes: count)
+        }
+        do {
+            if let basis { try await basis.record(run) } else { try await run() }
+        } catch { failure = error }
+        for completion in download?.completions ?? [] { await completion() }
+        guard let failure else { return }
+        exchange.adviseCacheNode(of: Refusal(of: failure))
+        throw failure
     }
 
     private static func isUnsignedPageLoad(_ head: RequestHead) -> Bool {

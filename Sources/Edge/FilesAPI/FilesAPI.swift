@@ -43,18 +43,18 @@ package struct FilesAPI: EdgeAPI {
         (self.gateway, self.mayUseSession) = (gateway, mayUseSession)
     }
 
-    package func respond(to exchange: APIExchange) async throws {
+    package func respond(to exchange: APIExchange) async throws -> Download? {
         if let request = CrossOriginRequest(exchange.head),
             let rule = self.rule(for: request, exchange), rule.allows(request),
             await rule.apply(to: exchange, for: request)
         {
-            return
+            return nil
         }
         let body = try await self.takeTokenFromBody(of: exchange)
         let caller = try await self.authorize(exchange)
         let (route, captures) = try self.route(exchange, of: caller.holder)
         var request = try FilesRequest(exchange, self.gateway, caller, captures)
-        if request.signedIn != nil, let origin = exchange.downloadOrigin(in: self.gateway.cluster) {
+        if request.signedIn != nil, let origin = exchange.downloadOrigin() {
             exchange.extendHeaders { $0.addChecked(APIExchange.downloadOriginHeader, origin) }
         }
         request.receivedBody = body
@@ -69,6 +69,7 @@ package struct FilesAPI: EdgeAPI {
             }
             throw error
         }
+        return try await route.download?(request)
     }
 
     private func authorize(_ exchange: APIExchange) async throws -> Authorized<FilesRequest.Caller>

@@ -27,6 +27,8 @@ package struct FilesRoute: Sendable {
     /// Set if the path may have a fingerprint in place of the ID.
     let lookup: Fingerprints.Purpose?
     let operation: Operation
+    /// The function that returns the route's stored content, if it has any. It follows `operation`.
+    private(set) var download: (@Sendable (FilesRequest) async throws -> Download?)?
 
     /// Who may call a route. `FilesAPI` checks it before the operation runs.
     enum Audience {
@@ -64,6 +66,15 @@ package struct FilesRoute: Sendable {
             if !readsBody { try await request.requireNoBody() }
             try await operation(request)
         }
+    }
+
+    /// Creates a route whose function returns stored content.
+    init(
+        _ method: Method, _ pattern: String, query: String, lookup: Fingerprints.Purpose,
+        _ download: @escaping @Sendable (FilesRequest) async throws -> Download?
+    ) {
+        self.init(method, pattern, query: query, lookup: lookup) { _ in }
+        self.download = download
     }
 
     /// Creates a route whose function gets the decoded JSON body.

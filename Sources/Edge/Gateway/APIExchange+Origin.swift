@@ -65,19 +65,17 @@ extension APIExchange {
     package static let downloadOriginHeader = "Holdfast-Cache-Node"
 
     /// Returns the origin from which the client should download, or `nil` if that is this one.
-    package func downloadOrigin(
-        for kind: DownloadKind = .signedIn, in cluster: ClusterClient
-    ) -> String? {
-        guard self.cacheNode == nil, cluster.hasCacheNodes,
+    package func downloadOrigin(for kind: DownloadKind = .signedIn) -> String? {
+        guard self.cacheNode == nil, let cluster, cluster.hasCacheNodes,
             let client = IPAddress(self.clientAddress)
         else { return nil }
         return CacheRoute(for: client, isSecure: self.isSecure, in: cluster).url(for: kind)
     }
 
-    /// Returns the origin of the cache node to which this download may be redirected.
-    func cacheForRedirect(in cluster: ClusterClient) -> String? {
+    /// The origin of the cache node to which this download may be redirected.
+    var cacheForRedirect: String? {
         // A cache node lacks the host names of buckets.
-        guard self.bucketPrefix.isEmpty else { return nil }
+        guard let cluster, self.bucketPrefix.isEmpty else { return nil }
         return self.request.cacheForRedirect(
             with: self.requestClass.credential, at: self.publicURL, in: cluster)
     }

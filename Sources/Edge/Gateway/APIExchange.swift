@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Compression
 import Cryptography
 import HTTPSyntax
@@ -69,15 +70,15 @@ package final class APIExchange {
 
     let exchange: HTTPExchange
     /// The headers added to every response.
-    private(set) var commonHeaders: HeaderBlock
-    /// How stored content reaches the client, or `nil` on a cache node, which sends it itself.
-    var delivery: Delivery?
+    package private(set) var commonHeaders: HeaderBlock
+    /// Knows the cluster's cache nodes. It is `nil` on a cache node.
+    let cluster: ClusterClient?
 
     /// - Parameter bucket: The bucket that the host names, or `nil` for a path-style request.
     package init(
         _ request: HTTPRequest, _ requestClass: RequestClass, _ exchange: HTTPExchange,
         id: RequestID, callTimeout: Duration, commonHeaders: HeaderBlock, bucket: String?,
-        publicURL: PublicURL?, compression: CompressionBudget
+        publicURL: PublicURL?, compression: CompressionBudget, cluster: ClusterClient?
     ) {
         self.request = request
         self.requestClass = requestClass
@@ -87,7 +88,7 @@ package final class APIExchange {
         self.publicURL = bucket == nil ? publicURL : nil
         self.exchange = exchange
         self.id = id
-        self.compression = compression
+        (self.compression, self.cluster) = (compression, cluster)
         self.began = exchange.loop.now
         self.callTimeout = callTimeout
         self.commonHeaders = commonHeaders
@@ -125,6 +126,11 @@ package final class APIExchange {
     /// `/BUCKET` if the host names the bucket, and otherwise empty.
     package var bucketPrefix: ArraySlice<UInt8> {
         self.path.dropLast(self.request.head.path.count)
+    }
+
+    /// The part of the path that begins with the name of the bucket whose CORS rules apply, if any.
+    package var bucketPath: ArraySlice<UInt8>? {
+        self.requestClass.bucketNameOffset.map { self.path.dropFirst($0) }
     }
 
     /// Adds the `x-amz-` parameters of the URL as headers, after its signature was verified.

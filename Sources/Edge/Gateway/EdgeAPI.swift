@@ -25,8 +25,9 @@ package protocol EdgeAPI: Sendable {
 
     /// Serves a request that `handles(_:)` accepted.
     ///
+    /// - Returns: The stored content for the router to send, or `nil` if the API has responded.
     /// - Throws: Any error, which the router passes to `refuse`.
-    func respond(to exchange: APIExchange) async throws
+    func respond(to exchange: APIExchange) async throws -> Download?
 
     /// Sends the response for an error, in this API's format. See `Refusal.init(of:)`.
     func refuse(_ error: any Error, _ exchange: APIExchange) async

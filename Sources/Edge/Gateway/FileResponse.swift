@@ -5,13 +5,13 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Serves the content of a file in a drive, in a way that is safe to open in a browser.
+/// Prepares the download of a file in a drive, in a way that is safe to open in a browser.
 package enum FileResponse {
     /// Larger attachments aren't compressed, because browsers could then neither show their
     /// progress nor resume them.
     private static let maxCompressedAttachmentBytes: UInt64 = 64 << 20
 
-    /// Responds to GET or HEAD, and records the read in the audit log.
+    /// Returns the download for a GET or HEAD, and records the read in the audit log.
     ///
     /// - Parameters:
     ///   - isDownload: Whether to send the file as an attachment.
@@ -19,26 +19,15 @@ package enum FileResponse {
     ///   - publicMaxAge: The seconds for which any cache may keep the file, unless it allows less.
     ///   - declared: The `Last-Modified` to send, or `nil` for the file's own.
     ///   - etag: The ETag to send, or `nil` for `Item.etag`.
-    /// - Throws: 404 if the item has no content, and whatever `ObjectResponse` throws.
-    package static func serve(
-        _ found: FoundItem, in drive: BucketName, for subject: Subject, of drives: DriveAccess,
-        to exchange: APIExchange, isDownload: Bool = false, mayCompress: Bool = false,
-        publicMaxAge: Int64? = nil, modified declared: Timestamp? = nil, etag: String? = nil
-    ) async throws {
+    /// - Throws: 404 if the item has no content.
+    package static func download(
+        _ found: FoundItem, in drive: BucketName, for request: some DriveRequest,
+        isDownload: Bool = false, mayCompress: Bool = false, publicMaxAge: Int64? = nil,
+        modified declared: Timestamp? = nil, etag: String? = nil
+    ) throws -> Download {
+        let (subject, drives, exchange) = (try request.subject, request.drives, request.exchange)
         let read = drives.reads.recorder(of: found.item, in: drive, by: subject)
         read(exchange.auditAddress, 1, exchange.loop)
-        // Later requests may be served from a lease, which calls only `audit`.
-        let (link, traffic) = (isDownload ? subject.link : nil, drives.traffic)
-        let audit: ReadAudit.Recorder = { address, count, loop in
-            read(address, count, loop)
-            guard let link else { return }
-            traffic.add(LinkVisits(downloads: UInt64(count)), to: link, in: drive, on: loop)
-        }
-        defer {
-            if let link, exchange.hasBegunContent {
-                traffic.add(LinkVisits(downloads: 1), to: link, in: drive, on: exchange.loop)
-            }
-        }
         var etag = etag ?? found.item.etag
         // A visitor resumes at the link, which must not append the new version to an old one.
         if subject.link != nil, let version = found.object?.head.version,
@@ -77,20 +66,29 @@ package enum FileResponse {
         }
         drives.requireReadPermission(
             to: DriveItem(found.item.number, in: drive), version: head.version, for: subject)
-        try await response.serve(
-            FoundObject(head.with(tag, modified: modified).named(found.item.name), object.manifest),
-            in: drive,
-            of: drives.objects, to: exchange, audit: audit)
+        head = head.with(tag, modified: modified).named(found.item.name)
+        var download = Download(
+            FoundObject(head, object.manifest), in: drive, of: drives.objects, as: response)
+        // Later requests may be served from a lease, which calls only `audit`.
+        let (link, traffic) = (isDownload ? subject.link : nil, drives.traffic)
+        download.audit = { address, count, loop in
+            read(address, count, loop)
+            guard let link else { return }
+            traffic.add(LinkVisits(downloads: UInt64(count)), to: link, in: drive, on: loop)
+        }
+        download.completions.append {
+            guard let link, exchange.hasBegunContent else { return }
+            traffic.add(LinkVisits(downloads: 1), to: link, in: drive, on: exchange.loop)
+        }
+        return download
     }
 
     /// Returns the options that don't depend on who may cache the file.
     private static func response(
         for item: Item, size: UInt64, isDownload: Bool, mayCompress: Bool
     ) -> ObjectResponse {
-        var response = ObjectResponse()
-        response.ranges = .several
+        var response = ObjectResponse(maxAge: 0, ranges: .several)
         response.policy = .noScripts
-        response.defaultMaxAge = 0
         response.mayCompress =
             mayCompress && (!isDownload || size <= Self.maxCompressedAttachmentBytes)
         if isDownload {
@@ -102,30 +100,28 @@ package enum FileResponse {
         return response
     }
 
-    /// Responds with a thumbnail of a file's version, or of its current one.
+    /// Returns the thumbnail of a file's version, or of its current one.
     ///
+    /// - Parameter maxAge: The seconds for which a browser may keep that of the current version.
     /// - Throws: 404 with the reason if the file can't have one.
-    package static func serveThumbnail(
+    package static func thumbnail(
         of path: ItemPath, _ size: ThumbnailSize, version: VersionID?, in drive: BucketName,
-        to request: some DriveRequest
-    ) async throws {
-        let exchange = request.exchange
+        for request: some DriveRequest, maxAge: Int64 = 0
+    ) async throws -> Download {
         let thumbnail: FoundObject?
         do {
             thumbnail = try await request.drive(drive).thumbnail(
-                of: path, size: size, version: version, explains: true, on: exchange.loop)
-        } catch {
-            guard let reason = error as? DecodeError else { throw error }
+                of: path, size: size, version: version, explains: true, on: request.exchange.loop)
+        } catch let reason as DecodeError {
             throw Refusal(.notFound, code: "no-thumbnail", reason.message)
         }
         guard let thumbnail else {
             throw Refusal(
                 .notFound, code: "no-thumbnail", "No thumbnail is available for this file")
         }
-        var response = ObjectResponse()
         // A thumbnail that is due to be replaced has a `Cache-Control` of its own.
-        response.defaultMaxAge = version == nil ? 0 : 365 * 86_400
-        try await response.serve(thumbnail, in: drive, of: request.drives.objects, to: exchange)
+        let response = ObjectResponse(maxAge: version == nil ? maxAge : 365 * 86_400)
+        return Download(thumbnail, in: drive, of: request.drives.objects, as: response)
     }
 }
 

@@ -3,8 +3,8 @@
 //
 // Start with `Gateway`, which turns a `Credential` into access to drives and buckets, and
 // `EdgeAPI`, which every API implements. `APIExchange` is one request and its response, and
-// `Refusal` an error response. `ObjectResponse` serves stored content, and `LeaseTable` lets caches
-// repeat it without its API. `ops/design/access.md` follows a GET through all of them.
+// `Refusal` an error response. An API returns stored content as a `Download`, and `LeaseTable` lets
+// caches repeat it without the API. `ops/design/access.md` follows a GET through all of them.
 
 import ClusterClient
 import DriveAccess
@@ -32,7 +32,7 @@ package final class Gateway: Sendable {
 
     /// - Parameter maxPublicCache: The longest time for which a link may allow public caching.
     package init(
-        _ drives: DriveAccess, failures: FailedSignIns, callTimeout: Duration,
+        _ drives: DriveAccess, leases: LeaseTable, failures: FailedSignIns, callTimeout: Duration,
         maxPublicCache: Duration, registry: MetricsRegistry
     ) {
         let (environment, cluster) = (drives.environment, drives.objects.metadata.cluster)
@@ -45,7 +45,7 @@ package final class Gateway: Sendable {
         self.urls = SignedURLAuthenticator(
             environment: environment, cluster: cluster, registry: registry)
         self.driveURLs = DriveURLs(self.urls, self.users, drives, maxPublicCache: maxPublicCache)
-        self.buckets = BucketAuthorizer(drives.objects)
+        self.buckets = BucketAuthorizer(drives.objects, leases: leases)
     }
 
     /// Verifies a request's credential, now and for as long as the request runs, and charges the

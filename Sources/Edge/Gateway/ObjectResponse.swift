@@ -1,6 +1,5 @@
 import Catalog
 import Compression
-import DriveAccess
 import HTTPSyntax
 import ObjectAccess
 import Primitives
@@ -44,81 +43,8 @@ import Wire
     /// Whether to honor `Accept-Encoding` when a version that was looked up is sent whole.
     var mayCompress = false
 
-    package init() {}
-
-    /// Looks up an object and sends it.
-    ///
-    /// - Parameter inspect: Sees the version before anything about it is sent, and may refuse it.
-    /// - Throws: `Refusal` if the object is missing or unreadable, a precondition fails, or the
-    ///   range is unsatisfiable.
-    package func serve(
-        _ object: HashedObject, of access: any ObjectStore, to exchange: APIExchange,
-        inspect: (ObjectHead) throws -> Void = { _ in }
-    ) async throws {
-        if self.version == nil, await exchange.offerOwnURL() { return }
-        // Part boundaries are only available from a reader.
-        if exchange.head.method == .head, self.part == nil {
-            let head = try await access.head(
-                object, version: self.version, age: self.age, on: exchange.loop,
-                deadline: exchange.deadline)
-            try inspect(head)
-            let response = self.keptPrivate(head, for: exchange)
-            if let pending = try await response.begin(head, exchange, exchange.makeHeaders()) {
-                await exchange.respondToHead(
-                    pending.status, pending.headers, length: pending.lengthBytes)
-            }
-            return
-        }
-        let reader = try await access.read(
-            object, version: self.version, age: self.age, on: exchange.loop,
-            deadline: exchange.deadline)
-        try inspect(reader.head)
-        let response = self.keptPrivate(reader.head, for: exchange)
-        if self.part == nil, let delivery = exchange.leasing {
-            return try await delivery.table.serve(
-                reader, response, isInBucket: true, by: delivery, to: exchange)
-        }
-        let part = try await self.requestedPart(of: reader, exchange)
-        try await response.send(reader.head, part, to: exchange, headers: exchange.makeHeaders()) {
-            reader
-        }
-    }
-
-    /// Makes an object's own `Cache-Control` or `Expires` private if the credential is in cookies.
-    /// A shared cache would otherwise serve the response to anybody who has the bare URL.
-    private func keptPrivate(_ head: ObjectHead, for exchange: APIExchange) -> ObjectResponse {
-        guard exchange.requestClass.credential == .cloudFrontCookies,
-            head.cacheControl(at: head.modified) != nil
-        else { return self }
-        let own = head.attributes.headers.first { $0.name == "cache-control" }?.value
-        var response = self
-        response.overrides.append(
-            ObjectHeader(name: "cache-control", value: CacheControl.forBrowsersOnly(own ?? "")))
-        return response
-    }
-
-    /// Sends a version whose head and manifest the caller has already looked up.
-    ///
-    /// - Parameter audit: Records a read, each time that a cache repeats the response.
-    /// - Throws: `Refusal` if it is unreadable, a precondition fails, or the range is
-    ///   unsatisfiable.
-    package func serve(
-        _ version: FoundObject, in bucket: BucketName, of access: ObjectAccess,
-        to exchange: APIExchange, audit: ReadAudit.Recorder? = nil
-    ) async throws {
-        func open() async throws -> ObjectReader {
-            try await access.read(
-                version, in: bucket, on: exchange.loop, deadline: exchange.deadline)
-        }
-        if let delivery = exchange.leasing {
-            return try await delivery.table.serve(
-                try await open(), self, isInBucket: false, audit: audit, by: delivery, to: exchange)
-        }
-        try await self.send(version.head, to: exchange, headers: exchange.makeHeaders()) {
-            let reader = try await open()
-            reader.useCacheIfRepeated()
-            return reader
-        }
+    package init(maxAge: Int64? = nil, ranges: RangeSupport = .single, age: ReadAge = .current) {
+        (self.defaultMaxAge, self.ranges, self.age) = (maxAge, ranges, age)
     }
 
     /// Evaluates the request against a version, and responds.
@@ -127,6 +53,8 @@ import Wire
     ///   - headers: The initial headers.
     ///   - use: Whether the request's content lease, if any, was reused or newly issued.
     ///   - open: Returns a reader of the version. It is called only if the content is needed.
+    /// - Throws: `Refusal` if the content is unreadable, a precondition fails, or the range is
+    ///   unsatisfiable. Nothing has been sent then.
     func send(
         _ head: ObjectHead, _ part: RequestedPart? = nil, to exchange: APIExchange,
         headers: consuming HeaderBlock, as use: LeaseUse? = nil,
@@ -179,7 +107,7 @@ import Wire
         package var checksums: [ObjectChecksum] = []
     }
 
-    private func requestedPart(
+    func requestedPart(
         of reader: ObjectReader, _ exchange: APIExchange
     ) async throws -> RequestedPart? {
         guard let number = self.part else { return nil }
@@ -229,13 +157,6 @@ import Wire
         var lengthBytes: UInt64 { self.body.lengthBytes }
     }
 
-    /// Throws `.noSuchVersion` unless the client may read this version.
-    func checkVersion(of head: ObjectHead) throws {
-        if let only = self.onlyVersion, only != Array(head.version.description.utf8) {
-            throw Refusal(.noSuchVersion)
-        }
-    }
-
     /// Returns the headers that `begin` adds for a GET without conditions, ranges, `Authorization`
     /// and `Accept-Encoding`.
     func wholeHeaders(of head: ObjectHead) -> HeaderBlock {
@@ -253,20 +174,16 @@ import Wire
     /// Evaluates conditions and ranges. Returns `nil` if it has already responded with 304.
     private func begin(
         _ head: ObjectHead, _ exchange: APIExchange, _ headers: consuming HeaderBlock,
-        _ part: RequestedPart? = nil, _ use: LeaseUse? = nil
+        _ part: RequestedPart?, _ use: LeaseUse?
     ) async throws -> PendingResponse? {
-        try self.checkVersion(of: head)
         var headers = consume headers
         let (coding, etag) = self.negotiate(head, exchange, &headers)
         let plan = try ReadPlan(
             exchange.head.method, exchange.head.headers, head, etag: etag, ranges: self.ranges,
             part: part?.range, changed: self.changed)
-        // Uploaded HTML must not run with the web app's origin, where it could act as the user. A
-        // bucket's own host is another origin, so it needs no restriction.
-        let policy = exchange.bucketPrefix.isEmpty ? self.policy : .unrestricted
-        let type = policy.contentType(for: self.contentType(of: head), request: exchange.head)
+        let type = self.policy.contentType(for: self.contentType(of: head), request: exchange.head)
         func addSandbox(for type: String) {
-            guard let sandbox = policy.sandbox(for: type) else { return }
+            guard let sandbox = self.policy.sandbox(for: type) else { return }
             headers.addChecked("Content-Security-Policy", sandbox)
         }
         if let part {

@@ -18,11 +18,12 @@ package enum PDFPageResponse {
     /// - Parameter page: A number from 1, `count` for only the header with the number of pages,
     ///   `grid`, `text` for a mail, or `all` for the PDF. A name that ends in `.pdf` means `all`,
     ///   because a browser's viewer takes its title from the URL.
+    /// - Returns: The download of a grid, which is stored content, or `nil` if it has responded.
     /// - Throws: 404 with a message for the user if the page can't be rendered.
     package static func serve(
         _ page: String, of found: FoundItem, in drive: BucketName, for subject: Subject,
         _ drives: DriveAccess, to exchange: APIExchange
-    ) async throws {
+    ) async throws -> Download? {
         guard found.located.isPresent, var file = found.object, let etag = ETag(file.head.etag.text)
         else { throw DriveRefusal.noSuchItem }
         try found.scan?.requireReadable()
@@ -43,42 +44,36 @@ package enum PDFPageResponse {
         headers.addChecked("Cache-Control", "private, no-cache")
         if case .tags(let tags)? = Conditions(exchange.head.headers)?.noneMatch, tags.contains(etag)
         {
-            return await exchange.respond(.notModified, headers)
+            await exchange.respond(.notModified, headers)
+            return nil
         }
+        do {
+            let (loop, start) = (exchange.loop, exchange.deadline)
+            if isGrid {
+                let grid = try await OfficeConversion.grid(
+                    of: file, in: drive, drives, on: loop, startingBy: start)
+                var response = ObjectResponse(maxAge: 0)
+                (response.policy, response.mayCompress) = (.noScripts, true)
+                var download = Download(grid, in: drive, of: drives.objects, as: response)
+                // This read is noted above. The recorder is for those that a cache serves later.
+                download.audit = drives.reads.recorder(of: found.item, in: drive, by: subject)
+                return download
+            } else if isOffice {
+                file = try await OfficeConversion.pdf(
+                    of: file, format, in: drive, drives, on: loop, startingBy: start)
+            }
+        } catch let reason as DecodeError { throw missing(reason.message) }
         if isMail {
             guard let text = try await Self.text(ofMail: file, in: drive, drives, exchange) else {
                 throw missing("This file isn't a mail")
             }
             headers.addChecked("Content-Type", "text/plain; charset=utf-8")
-            return await exchange.respond(.ok, headers, body: text)
+            await exchange.respond(.ok, headers, body: text)
+        } else {
+            let page = isWhole ? nil : number
+            try await Self.respond(with: page, of: file, in: drive, drives, headers, exchange)
         }
-        if isOffice {
-            do {
-                if isGrid {
-                    // This read is noted above. The recorder is for those that a cache serves
-                    // later.
-                    let audit = drives.reads.recorder(of: found.item, in: drive, by: subject)
-                    return try await Self.serveGrid(of: file, in: drive, drives, exchange, audit)
-                }
-                file = try await OfficeConversion.pdf(
-                    of: file, format, in: drive, drives, on: exchange.loop,
-                    startingBy: exchange.deadline)
-            } catch {
-                guard let reason = error as? DecodeError else { throw error }
-                throw missing(reason.message)
-            }
-        }
-        if isWhole {
-            let reader = try await drives.objects.read(
-                file, in: drive, on: exchange.loop, deadline: exchange.deadline)
-            headers.addChecked("Content-Type", "application/pdf")
-            return try await exchange.stream(.ok, headers, lengthBytes: file.head.size, as: nil) {
-                try await reader.next()
-            }
-        }
-        let rendered = try await PDFPage.render(
-            number, of: file, in: drive, drives, on: exchange.loop, startingBy: exchange.deadline)
-        try await Self.respond(with: rendered, wantsCount: number == 0, headers, exchange)
+        return nil
     }
 
     private static var noSuchPage: Refusal { missing("This file has no such page") }
@@ -87,17 +82,29 @@ package enum PDFPageResponse {
         Refusal(.notFound, code: "no-page", reason)
     }
 
+    /// Responds with a page of a PDF, with only their count for page 0, or for `nil` with the PDF.
     private static func respond(
-        with page: PDFPage, wantsCount: Bool, _ common: HeaderBlock, _ exchange: APIExchange
+        with number: UInt32?, of file: FoundObject, in drive: BucketName, _ drives: DriveAccess,
+        _ common: HeaderBlock, _ exchange: APIExchange
     ) async throws {
         var headers = common
+        guard let number else {
+            let reader = try await drives.objects.read(
+                file, in: drive, on: exchange.loop, deadline: exchange.deadline)
+            headers.addChecked("Content-Type", "application/pdf")
+            return try await exchange.stream(.ok, headers, lengthBytes: file.head.size, as: nil) {
+                try await reader.next()
+            }
+        }
+        let page = try await PDFPage.render(
+            number, of: file, in: drive, drives, on: exchange.loop, startingBy: exchange.deadline)
         switch page {
         case .rendered(let jpeg, let count):
             headers.addChecked("Content-Type", "image/jpeg")
             headers.addChecked(Self.countHeader, "\(count)")
             await exchange.respond(.ok, headers, body: jpeg)
         case .noSuchPage(let count):
-            guard wantsCount else { throw noSuchPage }
+            guard number == 0 else { throw noSuchPage }
             headers.addChecked(Self.countHeader, "\(count)")
             await exchange.respond(.noContent, headers)
         case .encrypted: throw missing("This file is password protected")
@@ -105,19 +112,6 @@ package enum PDFPageResponse {
         case .tooLarge: throw missing("This file is too large to preview")
         case .unsupported: throw missing("This server isn't set up to preview this file")
         }
-    }
-
-    private static func serveGrid(
-        of file: FoundObject, in drive: BucketName, _ drives: DriveAccess, _ exchange: APIExchange,
-        _ audit: @escaping ReadAudit.Recorder
-    ) async throws {
-        let grid = try await OfficeConversion.grid(
-            of: file, in: drive, drives, on: exchange.loop, startingBy: exchange.deadline)
-        var response = ObjectResponse()
-        response.policy = .noScripts
-        response.defaultMaxAge = 0
-        response.mayCompress = true
-        try await response.serve(grid, in: drive, of: drives.objects, to: exchange, audit: audit)
     }
 
     /// Renders the first `PlainText.maxBytes` of a saved mail. Returns `nil` for binary content.

@@ -40,9 +40,9 @@ package struct NextcloudAPI: EdgeAPI {
             && (!WebDAVAPI.implements(head.method) || ClientQuirks(head).isDesktopSync)
     }
 
-    package func respond(to exchange: APIExchange) async throws {
+    package func respond(to exchange: APIExchange) async throws -> Download? {
         do {
-            if try await self.respondWithoutCredentials(to: exchange) { return }
+            if try await self.respondWithoutCredentials(to: exchange) { return nil }
             var request = try await self.dav.authenticate(exchange)
             let quirks = ClientQuirks(exchange.head)
             if quirks.isFileProvider {
@@ -50,14 +50,15 @@ package struct NextcloudAPI: EdgeAPI {
             } else if quirks.isDesktopSync {
                 request.makeDevice = { DesktopDevice($0, in: $1) }
             }
-            if try await OCSOperations.handle(request, self) { return }
-            if try await PreviewOperations.handle(request) { return }
+            if try await OCSOperations.handle(request, self) { return nil }
+            if let preview = try await PreviewOperations.find(request) { return preview }
             if exchange.head.path.elementsEqual("/remote.php/dav/bulk".utf8) {
-                return try await BulkUpload.serve(request)
+                try await BulkUpload.serve(request)
+                return nil
             }
-            if try await AvatarOperations.handle(request) { return }
-            if try await SearchMethods.handle(request) { return }
-            try await self.respondWithWebDAV(to: request)
+            if try await AvatarOperations.handle(request) { return nil }
+            if try await SearchMethods.handle(request) { return nil }
+            return try await self.respondWithWebDAV(to: request)
         } catch {
             if error as? DAVProblem == .unknownEndpoint { self.unknown.note(exchange.head) }
             throw error
@@ -93,20 +94,20 @@ package struct NextcloudAPI: EdgeAPI {
         return true
     }
 
-    private func respondWithWebDAV(to request: DAVRequest) async throws {
+    private func respondWithWebDAV(to request: DAVRequest) async throws -> Download? {
         let segments = try DAVPath.segments(of: request.head.path)
         let collection = try UserCollection(segments: segments, for: request.user)
         let path =
             collection == nil ? try await request.locate(segments: segments, isTarget: true) : nil
         if let path { try OCSShareOperations.checkLeaving(path, request.head) }
         do {
-            try await collection?.respond(to: request)
-            guard let path else { return }
+            guard let path else { return try await collection?.respond(to: request) }
             if request.head.method == Method("REPORT") {
-                return try await SearchMethods.report(request, path)
+                try await SearchMethods.report(request, path)
+                return nil
             }
             if !WebDAVAPI.implements(request.head.method) { self.unknown.note(request.head) }
-            try await WebDAVAPI.perform(request, at: path)
+            return try await WebDAVAPI.perform(request, at: path)
         } catch {
             if !DAVProblem(of: error).status.isTransient {
                 try await self.noteRefusal(of: request, at: path)

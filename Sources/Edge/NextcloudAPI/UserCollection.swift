@@ -1,4 +1,5 @@
 import Catalog
+import Gateway
 import WebDAV
 
 /// A virtual WebDAV collection at `/remote.php/dav/KIND/USER`, next to the user's files.
@@ -34,7 +35,7 @@ package struct UserCollection {
         self.names = names
     }
 
-    func respond(to request: DAVRequest) async throws {
+    func respond(to request: DAVRequest) async throws -> Download? {
         switch self.kind {
         case .uploads:
             try await ChunkedUploads(request, base: self.base)
@@ -42,7 +43,9 @@ package struct UserCollection {
         case .trashbin:
             try await TrashCollection(request: request, base: self.base).respond(self.names)
         case .versions:
-            try await VersionCollection(request: request, base: self.base).respond(self.names)
+            let versions = VersionCollection(request: request, base: self.base)
+            return try await versions.respond(self.names)
         }
+        return nil
     }
 }

@@ -86,9 +86,8 @@ extension S3Route {
 
     private static let objects: [S3Route] = [
         .object(.put, "", "PutObject", nil, allowing: [], ObjectOperations.put),
-        .object(.get, "", "GetObject", .getObject, allowing: ["partNumber"], ObjectOperations.get),
-        .object(
-            .head, "", "HeadObject", .getObject, allowing: ["partNumber"], ObjectOperations.get),
+        .download(.get, "GetObject"),
+        .download(.head, "HeadObject"),
         .object(.delete, "", "DeleteObject", .deleteObject, ObjectOperations.delete),
         .object(
             .get, "attributes", "GetObjectAttributes", .getObjectAttributes, AttributesOperation.get

@@ -78,13 +78,14 @@ package struct S3API: EdgeAPI {
     /// client that waits for `100 Continue` gets the error instead.
     ///
     /// - Throws: A refusal if the request is malformed or not authorized, or the operation's error.
-    package func respond(to exchange: APIExchange) async throws {
+    package func respond(to exchange: APIExchange) async throws -> Download? {
         if PostObjectOperation.isForm(exchange.head),
             !exchange.head.headers.contains("authorization")
         {
-            return try await PostObjectOperation.post(exchange, self.gateway) {
+            try await PostObjectOperation.post(exchange, self.gateway) {
                 try self.request(exchange, of: $0)
             }
+            return nil
         }
         if S3Call.isBucketPath(exchange.path), exchange.head.method == .head {
             // Most clients look up the region before they sign anything.
@@ -103,21 +104,21 @@ package struct S3API: EdgeAPI {
             throw Refusal(.outsideScope, "\(call.route.name) requires Signature Version 4")
         }
         if call.route.action != .getObject { try exchange.requireMoreThanDownload() }
-        try await call.perform(request)
+        return try await call.perform(request)
     }
 
     /// Refuses all requests alike until one is authorized, since drives are named after users.
     ///
     /// If a missing bucket got 404 and an existing one 403, anybody could test which usernames
     /// exist. Transient errors pass unchanged, so that clients retry.
-    private func respond(toAnonymous exchange: APIExchange) async throws {
+    private func respond(toAnonymous exchange: APIExchange) async throws -> Download? {
         var request: S3Request?
         do {
             let new = try self.request(exchange, of: nil)
             request = new
             let call = try S3Call(exchange.head.method, path: exchange.path, query: new.query)
             if call.route.action != .getObject { try exchange.requireMoreThanDownload() }
-            try await call.perform(new)
+            return try await call.perform(new)
         } catch  where request?.permission == nil && !Refusal(of: error).status.isTransient {
             let refusal = Refusal(of: error)
             throw Denial.anonymous(refusal.denial ?? .failed(refusal.message))

@@ -20,7 +20,7 @@ package struct S3Route: Sendable {
     enum Operation: Sendable {
         case service(ServiceOperation)
         case bucket(BucketOperation)
-        case object(ObjectOperation)
+        case object(@Sendable (ObjectName, S3Request) async throws -> Download?)
     }
 
     /// Amazon's name for the operation.
@@ -67,7 +67,17 @@ package struct S3Route: Sendable {
     ) -> S3Route {
         S3Route(
             name: name, method: method, subresource: subresource, parameters: parameters,
-            action: action, operation: .object(operation))
+            action: action,
+            operation: .object {
+                try await operation($0, $1)
+                return nil
+            })
+    }
+
+    static func download(_ method: HTTPSyntax.Method, _ name: String) -> S3Route {
+        S3Route(
+            name: name, method: method, subresource: "", parameters: ["partNumber"],
+            action: .getObject, operation: .object(ObjectOperations.get))
     }
 
     // MARK: Lookup
@@ -175,7 +185,7 @@ package struct S3Call: Sendable {
     }
 
     /// Authorizes and performs the operation.
-    func perform(_ request: S3Request) async throws {
+    func perform(_ request: S3Request) async throws -> Download? {
         if let action = self.route.action, let bucket {
             do {
                 // Only UploadPart and CompleteMultipartUpload have `.putObject` in their route.
@@ -195,7 +205,7 @@ package struct S3Call: Sendable {
         case (.bucket(let operation), let bucket?, _): try await operation(bucket, request)
         case (.object(let operation), let bucket?, let key?):
             do {
-                try await operation(ObjectName(bucket: bucket, key: key), request)
+                return try await operation(ObjectName(bucket: bucket, key: key), request)
             } catch {
                 // A 404 would tell which keys exist to a requester who may not list the bucket.
                 throw request.permission?.concealing(error) ?? error
@@ -204,5 +214,6 @@ package struct S3Call: Sendable {
             throw S3Refusal(
                 .internalError, cause: "\(self.route.name) was routed without a bucket or key")
         }
+        return nil
     }
 }

@@ -65,7 +65,7 @@ package struct CloudFrontAPI: EdgeAPI {
 
     package init(_ signedURLs: SignedURLAPI) { self.signedURLs = signedURLs }
 
-    package func respond(to exchange: APIExchange) async throws {
+    package func respond(to exchange: APIExchange) async throws -> Download? {
         try await self.signedURLs.respond(toSignedForCloudFront: exchange)
     }
 

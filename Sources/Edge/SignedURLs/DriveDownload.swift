@@ -13,10 +13,10 @@ struct DriveDownload: DriveRequest {
     let subject: Subject
 
     /// - Parameter rawPath: The path after `/f/`.
-    static func serve(
+    static func find(
         _ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange, _ gateway: Gateway
-    ) async throws {
-        if await CrossOriginRule.allowAnyOrigin(exchange) { return }
+    ) async throws -> Download? {
+        if await CrossOriginRule.allowAnyOrigin(exchange) { return nil }
         let url = try await gateway.authorizeDriveURL(of: exchange)
         let request = Self(exchange: exchange, drives: url.drives, subject: url.holder.subject)
         // The signature covers the method and the path, so only the cluster has chosen them.
@@ -27,15 +27,15 @@ struct DriveDownload: DriveRequest {
         else { throw Refusal.notSignedIn }
         let path = ItemPath(from: file.number)
         if words.count == 4, let size = ThumbnailSize(name: words[3]) {
-            return try await FileResponse.serveThumbnail(
-                of: path, size, version: version, in: file.drive, to: request)
+            return try await FileResponse.thumbnail(
+                of: path, size, version: version, in: file.drive, for: request)
         }
         let found = try await request.drive(file.drive).find(
             path, version: version, withBytes: true)
         guard found.located.isPresent else { throw DriveRefusal.noSuchItem }
-        try await FileResponse.serve(
-            found, in: file.drive, for: request.subject, of: request.drives, to: exchange,
-            isDownload: try request.isDownload(), mayCompress: true,
+        return try FileResponse.download(
+            found, in: file.drive, for: request, isDownload: request.isDownload(),
+            mayCompress: true,
             publicMaxAge: url.holder.publicMaxAge)
     }
 

@@ -13,7 +13,7 @@ import Synchronization
 /// CloudFront signed URLs and cookies, which a bucket's owner signs with their own key:
 /// `/BUCKET/KEY` with `Key-Pair-Id` in the query or in a cookie.
 extension SignedURLAPI {
-    func respond(toSignedForCloudFront exchange: APIExchange) async throws {
+    func respond(toSignedForCloudFront exchange: APIExchange) async throws -> Download? {
         let head = exchange.head
         let signers = try await self.signers.signers(exchange.lookups)
         try self.cluster.clock.requireSynchronized()
@@ -33,15 +33,13 @@ extension SignedURLAPI {
         let authorized = try await self.gateway.authorize(url: signature, for: exchange)
         let permission = try await self.authorizer.authorize(
             authorized.holder.owner, AccessRequest(.getObject, key), in: bucket, for: exchange)
-        var response = ObjectResponse()
+        let maxAge = Self.maxAge(until: policy.expirySeconds, now)
+        var response = ObjectResponse(maxAge: maxAge, ranges: .several, age: .bounded)
         response.overrides = try Self.overrides(
             head.query, parsed.coverage(of: request, by: policy))
-        response.defaultMaxAge = Self.maxAge(until: policy.expirySeconds, now)
-        response.age = .bounded
-        response.ranges = .several
-        try await response.serve(
-            HashedObject(key, in: bucket), of: authorized.objects, to: exchange,
-            inspect: permission.check)
+        return try await Download.find(
+            HashedObject(key, in: bucket), of: authorized.objects, as: response, under: permission,
+            for: exchange)
     }
 
     /// Returns the response header overrides that the signature permits. If a wildcard matched the

@@ -39,7 +39,7 @@ extension SignedURLAPI {
         let outcome = try await BucketHandle(bucket, of: access, deadline: exchange.deadline)
             .revoke(revoked)
         self.scopes.forget(bucket)
-        exchange.accessChanged(in: bucket)
+        self.authorizer.accessChanged(in: bucket)
         guard outcome == .revoked else {
             throw Refusal(
                 .invalidRequest,
@@ -60,7 +60,7 @@ extension SignedURLAPI {
         try await BucketHandle(bucket, of: requester.objects, deadline: exchange.deadline)
             .revokeAllURLs()
         self.scopes.forget(bucket)
-        exchange.accessChanged(in: bucket)
+        self.authorizer.accessChanged(in: bucket)
         await Self.respond(["revoked": "all", "bucket": .text(bucket.text)], to: exchange)
     }
 

@@ -54,22 +54,20 @@ package final class SignedURLAPI: EdgeAPI {
     /// Creates, checks or revokes signed URLs for a POST, and otherwise serves one.
     ///
     /// - Throws: A refusal if the request is malformed or not authorized, or the operation's error.
-    package func respond(to exchange: APIExchange) async throws {
+    package func respond(to exchange: APIExchange) async throws -> Download? {
         let rawPath = exchange.head.path.dropFirst(Self.pathPrefix.count)
         if SignedURL.isDriveFile(exchange.head.path) {
-            try await DriveDownload.serve(rawPath, exchange, self.gateway)
-        } else if exchange.head.method == .post {
-            switch try SignedURLOperation(rawQuery: exchange.head.query) {
-            case .create: try await self.createURL(rawPath, exchange)
-            case .check: try await self.checkURL(rawPath, exchange)
-            case .revokeURL: try await self.revokeURL(exchange)
-            case .revokeSigned(let revoked):
-                try await self.revokeSigned(rawPath, revoked, exchange)
-            case .revokeAll: try await self.revokeAllURLs(rawPath, exchange)
-            }
-        } else {
-            try await self.follow(rawPath, exchange)
+            return try await DriveDownload.find(rawPath, exchange, self.gateway)
         }
+        guard exchange.head.method == .post else { return try await self.follow(rawPath, exchange) }
+        switch try SignedURLOperation(rawQuery: exchange.head.query) {
+        case .create: try await self.createURL(rawPath, exchange)
+        case .check: try await self.checkURL(rawPath, exchange)
+        case .revokeURL: try await self.revokeURL(exchange)
+        case .revokeSigned(let revoked): try await self.revokeSigned(rawPath, revoked, exchange)
+        case .revokeAll: try await self.revokeAllURLs(rawPath, exchange)
+        }
+        return nil
     }
 
     /// Sends an error response in the format of the files API for a drive, and else in S3's.
@@ -87,7 +85,9 @@ package final class SignedURLAPI: EdgeAPI {
     }
 
     /// Verifies the request's signed URL and performs the request.
-    private func follow(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws {
+    private func follow(_ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange) async throws
+        -> Download?
+    {
         let signedURL = try await self.authenticURL(exchange)
         try self.urls.check(signedURL, allows: rawPath, exchange)
         let (bucket, key) = try Self.target(rawPath)
@@ -103,20 +103,19 @@ package final class SignedURLAPI: EdgeAPI {
             scope.owner, request, in: bucket, for: exchange)
         switch method {
         case .get, .head:
-            let now = self.environment.wallClock
-            var response = ObjectResponse()
-            response.defaultMaxAge = Self.maxAge(until: signedURL.policy.expirySeconds, now)
+            let maxAge = Self.maxAge(
+                until: signedURL.policy.expirySeconds, self.environment.wallClock)
+            var response = ObjectResponse(maxAge: maxAge, ranges: .several, age: .bounded)
             response.onlyVersion = signedURL.policy.version
-            response.age = .bounded
-            response.ranges = .several
-            try await response.serve(
-                HashedObject(key, in: bucket), of: objects, to: exchange,
-                inspect: permission.check)
+            return try await Download.find(
+                HashedObject(key, in: bucket), of: objects, as: response, under: permission,
+                for: exchange)
         case .put: try await self.put(key, in: bucket, signedURL.policy, objects, exchange)
         case .delete: try await self.delete(key, in: bucket, objects, exchange)
         case .post, .options, .patch, .other:
             throw Refusal.methodNotAllowed(but: "GET, HEAD, PUT, DELETE, POST, OPTIONS")
         }
+        return nil
     }
 
     /// Returns what the bucket's owner must be allowed.

@@ -33,11 +33,15 @@ package struct WebDAVAPI: EdgeAPI {
         return (isProbe || head.hasPathPrefix(self.prefix)) && !head.isOnlyForS3
     }
 
-    package func respond(to exchange: APIExchange) async throws {
-        guard exchange.head.method != .options else { return await Self.options(exchange) }
+    package func respond(to exchange: APIExchange) async throws -> Download? {
+        guard exchange.head.method != .options else {
+            await Self.options(exchange)
+            return nil
+        }
         let request = try await self.authenticate(exchange)
         let segments = try DAVPath.segments(of: exchange.head.path)
-        try await Self.perform(request, at: request.locate(segments: segments, isTarget: true))
+        return try await Self.perform(
+            request, at: request.locate(segments: segments, isTarget: true))
     }
 
     /// Authenticates a request by its `Authorization` header. Cookies are ignored, because
@@ -92,11 +96,10 @@ package struct WebDAVAPI: EdgeAPI {
         @Label("_") let operation: @Sendable (DAVRequest, DAVPath) async throws -> Void
     }
 
+    /// The methods that send their own responses, unlike `GET` and `HEAD`.
     private static let routes = [
         Route(Method("PROPFIND"), PropertyMethods.find),
         Route(Method("PROPPATCH"), PropertyMethods.patch),
-        Route(.get, FileMethods.get),
-        Route(.head, FileMethods.get),
         Route(.put, FileMethods.put),
         Route(.delete, FileMethods.delete),
         Route(Method("MKCOL"), FileMethods.createFolder),
@@ -108,22 +111,25 @@ package struct WebDAVAPI: EdgeAPI {
 
     /// The value of `Allow`. `NextcloudAPI` serves `REPORT` and `SEARCH` on all WebDAV paths.
     private static let allowedMethods =
-        (["OPTIONS"] + Self.routes.map(\.method.description) + ["REPORT", "SEARCH"])
+        (["OPTIONS", "GET", "HEAD"] + Self.routes.map(\.method.description) + ["REPORT", "SEARCH"])
         .joined(separator: ", ")
 
     /// Returns whether this API implements an HTTP method.
     package static func implements(_ method: Method) -> Bool {
-        method == .options || self.routes.contains { $0.method == method }
+        [.options, .get, .head].contains(method) || self.routes.contains { $0.method == method }
     }
 
-    /// Performs the request's method on `path` and sends the response.
+    /// Performs the request's method on `path`, and responds unless it returns a download.
     ///
     /// - Throws: The error to respond with; status 405 if the method isn't implemented.
-    package static func perform(_ request: DAVRequest, at path: DAVPath) async throws {
-        guard let route = self.routes.first(where: { $0.method == request.head.method }) else {
+    package static func perform(_ request: DAVRequest, at path: DAVPath) async throws -> Download? {
+        let method = request.head.method
+        if method == .get || method == .head { return try await FileMethods.get(request, path) }
+        guard let route = self.routes.first(where: { $0.method == method }) else {
             throw DAVProblem(Refusal.methodNotAllowed(but: self.allowedMethods))
         }
         try await route.operation(request, path)
+        return nil
     }
 
     /// Responds to `OPTIONS`, which needs no credentials.

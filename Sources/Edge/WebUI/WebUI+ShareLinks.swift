@@ -23,9 +23,9 @@ extension WebUI {
     /// After this long without a signature for a redirect, the edge sends the file itself.
     private static let signingTimeout: Duration = .seconds(1)
 
-    func respond(toLink exchange: APIExchange) async throws {
+    func respond(toLink exchange: APIExchange) async throws -> Download? {
         let request = ShareLinkRequest(exchange.head)
-        guard let visitor = try await self.authorize(request, exchange) else { return }
+        guard let visitor = try await self.authorize(request, exchange) else { return nil }
         let (found, link) = (visitor.holder.opened, visitor.holder.opened.link)
         let opened = ShareLinkVisit(
             exchange: exchange, request: request, drives: visitor.drives, link: link,
@@ -40,7 +40,7 @@ extension WebUI {
             await Self.respond(self.uploadPage(of: opened).fileRequest(at: request.root), exchange)
             self.count(LinkVisits(views: 1), opened)
         case (.get, _) where request["relay"] != nil: try await self.openRelay(opened)
-        case (.get, _), (.head, _): try await self.open(opened)
+        case (.get, _), (.head, _): return try await self.open(opened)
         case (.post, .uploader), (.post, .editor):
             try await self.checkAcceptsUploads(opened)
             try await self.receiveFiles(opened)
@@ -50,6 +50,7 @@ extension WebUI {
             throw Refusal.methodNotAllowed(
                 but: link.options.role == .viewer ? "GET, HEAD" : "GET, HEAD, POST")
         }
+        return nil
     }
 
     static let linkNotFound = Refusal(
@@ -80,7 +81,7 @@ extension WebUI {
         await Self.send(saved.json, exchange)
     }
 
-    private func open(_ opened: ShareLinkVisit) async throws {
+    private func open(_ opened: ShareLinkVisit) async throws -> Download? {
         let (link, request, exchange) = (opened.link, opened.request, opened.exchange)
         guard var names = request.names else { throw Self.fileNotFound }
         // In `/s/SECRET/a.pdf?thumbnail&page=named`, the last name is only for the browser's PDF
@@ -93,7 +94,8 @@ extension WebUI {
             found = try await opened.drive.findEvenIfWithheld(path)
         } catch is DriveRefusal {
             guard let path = request.pathWithoutPunctuation else { throw Self.fileNotFound }
-            return await Self.redirect(to: path, exchange)
+            await Self.redirect(to: path, exchange)
+            return nil
         }
         guard found.located.isPresent else {
             exchange.denial = .link(.itemDeleted)
@@ -111,24 +113,22 @@ extension WebUI {
                 isNamed ? "all" : page, of: found, in: link.item.drive, for: opened.subject,
                 opened.drives, to: exchange)
         }
-        if request["detect"] != nil, link.hasPreviews {
-            let text = try await self.readText(found, opened)
-            return await Self.send(EncodingDocument(of: text).json, exchange)
-        }
         switch request.action {
+        case _ where request["detect"] != nil && link.hasPreviews:
+            let text = try await self.readText(found, opened)
+            await Self.send(EncodingDocument(of: text).json, exchange)
         case .thumbnail where !found.item.isFolder:
-            try await self.sendThumbnail(of: found.item, opened)
+            return try await self.thumbnail(of: found.item, opened)
         case nil where request.client == .browser || request.client == .robot,
             _ where request.client == .robot && !link.hasPreviews:
             try await self.sendPage(of: found, opened)
             if names.isEmpty, request["after"] == nil { self.count(LinkVisits(views: 1), opened) }
         case .download, .show, .thumbnail, nil:
-            try await self.countingDownload(of: opened) {
+            return try await self.countingDownload(of: opened) {
                 try await self.sendContent(of: found, opened)
             }
-            // `FileResponse` counts the downloads of files.
-            if found.item.isFolder { self.count(LinkVisits(downloads: 1), opened) }
         }
+        return nil
     }
 
     /// Opens the WebSocket over which the editors of a file exchange their changes.
@@ -157,31 +157,37 @@ extension WebUI {
         opened.drives.traffic.add(visits, to: link.token, in: link.item.drive, on: exchange.loop)
     }
 
-    private func sendContent(of found: FoundItem, _ opened: ShareLinkVisit) async throws {
+    /// Returns a file's download, or sends a folder as an archive.
+    private func sendContent(of found: FoundItem, _ opened: ShareLinkVisit) async throws
+        -> Download?
+    {
         let (drive, subject) = (opened.link.item.drive, opened.subject)
         let (request, exchange) = (opened.request, opened.exchange)
         guard let sums = found.item.sums else {
-            if await self.offerURL(of: found.item, opened) { return }
+            if await self.offerURL(of: found.item, opened) { return nil }
             let maxAge = self.urls.publicMaxAge(of: opened.link, until: opened.link.expires)
             if maxAge != nil, request.action == nil {
                 // A browser gets a page from the same URL.
                 exchange.extendHeaders { $0.addChecked("Vary", "Accept") }
             }
-            return try await FileResponse.serve(
-                found, in: drive, for: subject, of: opened.drives, to: exchange,
-                isDownload: request.action != .show, mayCompress: true, publicMaxAge: maxAge)
+            return try FileResponse.download(
+                found, in: drive, for: opened, isDownload: request.action != .show,
+                mayCompress: true, publicMaxAge: maxAge)
         }
-        guard sums.files > ZipDownload.fileLimit(in: exchange.memory) else {
-            return try await FolderResponse.serveZip(
+        if sums.files <= ZipDownload.fileLimit(in: exchange.memory) {
+            try await FolderResponse.serveZip(
                 of: found.located, in: drive, for: subject, opened.drives, to: exchange)
-        }
-        // A tar archive has no length that a download limit could count.
-        guard opened.link.options.maxDownloads == nil else {
+        } else if opened.link.options.maxDownloads == nil {
+            try await FolderResponse.serveTar(
+                of: found.located, in: drive, for: subject, opened.drives, to: exchange)
+        } else {
+            // A tar archive has no length that a download limit could count.
             throw Refusal(
                 .conflict, code: "too-large", "This folder is too large to download at once")
         }
-        try await FolderResponse.serveTar(
-            of: found.located, in: drive, for: subject, opened.drives, to: exchange)
+        // `FileResponse` counts the downloads of files.
+        self.count(LinkVisits(downloads: 1), opened)
+        return nil
     }
 
     /// Offers a signed URL for a download, and returns whether the visitor was sent there. An
@@ -252,10 +258,9 @@ extension WebUI {
     /// uploads. The node also couldn't cache a link with a download limit, and wouldn't get the
     /// cookie for a password.
     private func cacheOrigin(for link: ShareLink, _ exchange: APIExchange) -> String? {
-        guard link.isPublic,
-            let origin = exchange.downloadOrigin(
-                for: .linkPage, in: self.gateway.cluster)
-        else { return nil }
+        guard link.isPublic, let origin = exchange.downloadOrigin(for: .linkPage) else {
+            return nil
+        }
         // Browsers block mixed content.
         return exchange.isSecure && !origin.hasPrefix("https:") ? nil : origin
     }
@@ -290,25 +295,16 @@ extension WebUI {
             of: found, as: encoding, reserving: opened.exchange.memory, on: opened.exchange.loop)
     }
 
-    private func sendThumbnail(of file: Item, _ opened: ShareLinkVisit) async throws {
-        let missing = Refusal(.noSuchKey, "This file has no thumbnail")
-        guard opened.link.hasPreviews else { throw missing }
-        let (drive, exchange) = (opened.link.item.drive, opened.exchange)
-        let size = opened.request["size"].flatMap { ThumbnailSize(name: $0) } ?? .small
-        let thumbnail: FoundObject?
-        do {
-            thumbnail = try await self.hidingRefusals {
-                try await opened.drive.thumbnail(
-                    of: ItemPath(from: file.number), size: size, explains: true, on: exchange.loop)
-            }
-        } catch {
-            guard let reason = error as? DecodeError else { throw error }
-            throw Refusal(.noSuchKey, reason.message)
+    private func thumbnail(of file: Item, _ opened: ShareLinkVisit) async throws -> Download {
+        guard opened.link.hasPreviews else {
+            throw Refusal(.noSuchKey, "This file has no thumbnail")
         }
-        guard let thumbnail else { throw missing }
-        var response = ObjectResponse()
-        response.defaultMaxAge = 86_400
-        try await response.serve(thumbnail, in: drive, of: opened.drives.objects, to: exchange)
+        let size = opened.request["size"].flatMap { ThumbnailSize(name: $0) } ?? .small
+        return try await self.hidingRefusals {
+            try await FileResponse.thumbnail(
+                of: ItemPath(from: file.number), size, version: nil, in: opened.link.item.drive,
+                for: opened, maxAge: 86_400)
+        }
     }
 
     static func respond(

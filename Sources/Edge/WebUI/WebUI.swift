@@ -82,15 +82,16 @@ package struct WebUI: EdgeAPI {
             && head.acceptsHTML
     }
 
-    package func respond(to exchange: APIExchange) async throws {
+    package func respond(to exchange: APIExchange) async throws -> Download? {
         let path = exchange.head.path
         if exchange.requestClass.credential == .shareLink {
-            try await self.respond(toLink: exchange)
+            return try await self.respond(toLink: exchange)
         } else if path.starts(with: Self.appPrefix) {
             try await self.sendFile(at: path.dropFirst(Self.appPrefix.count), exchange)
         } else {
             await self.sendFallback(exchange)
         }
+        return nil
     }
 
     /// Answers a browser at a path that has no page: the root leads to the app, and others get 404.
@@ -127,7 +128,7 @@ package struct WebUI: EdgeAPI {
             exchange.head.accepts(.gzip) ? file.compressed ?? file.plain : file.plain
         // The policy of the document lists the other edges and the client's download origin, and a
         // 304 would leave a stale one in effect. So the document gets no ETag.
-        let downloadOrigin = exchange.downloadOrigin(in: self.gateway.cluster)
+        let downloadOrigin = exchange.downloadOrigin()
         var headers = Self.headers(
             exchange,
             isDocument ? Self.policy(connectingTo: others, downloadOrigin: downloadOrigin) : nil)

@@ -9,16 +9,9 @@ import Primitives
 
 /// Downloads and uploads file content by path: `/v1/content/ada/photos/a.jpg`.
 enum ContentOperations {
-    static func get(_ request: FilesRequest) async throws {
+    static func get(_ request: FilesRequest) async throws -> Download? {
         let file = try FileReference(path: request.captures, field: "path")
         let version = try request.version
-        try await self.send(file, version: version, request)
-    }
-
-    static func send(
-        _ file: FileReference, version: VersionID?, _ request: FilesRequest
-    ) async throws {
-        let subject = try request.subject
         let found = try await request.find(file, version: version, withBytes: true)
         guard found.located.isPresent else { throw DriveRefusal.noSuchItem }
         guard !found.item.isFolder else {
@@ -27,10 +20,9 @@ enum ContentOperations {
                 .conflict, code: "wrong-kind",
                 "This is a folder. GET /v1/files/\(id)/children lists it")
         }
-        let isDownload = try request.flag("download")
-        try await FileResponse.serve(
-            found, in: file.drive, for: subject, of: request.drives, to: request.exchange,
-            isDownload: isDownload, mayCompress: true)
+        return try FileResponse.download(
+            found, in: file.drive, for: request, isDownload: request.flag("download"),
+            mayCompress: true)
     }
 
     static func getEncoding(_ request: FilesRequest) async throws {

@@ -68,8 +68,7 @@ enum DownloadURLOperations {
 
     /// Returns the origin from which the client should download.
     static func nearestOrigin(_ request: FilesRequest) -> String {
-        request.exchange.downloadOrigin(in: request.cluster)
-            ?? request.exchange.origin
+        request.exchange.downloadOrigin() ?? request.exchange.origin
     }
 
     private static func options(

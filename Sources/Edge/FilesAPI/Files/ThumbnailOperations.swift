@@ -6,20 +6,20 @@ import Primitives
 
 /// Serves thumbnails of images, documents and videos.
 enum ThumbnailOperations {
-    static func get(_ request: FilesRequest) async throws {
+    static func get(_ request: FilesRequest) async throws -> Download? {
         let version = try request.version
         let size = try request.parameter("size").map { name in
             try self.size(named: name, field: "size")
         }
         let file = try request.file
-        try await FileResponse.serveThumbnail(
-            of: file.path, size ?? .small, version: version, in: file.drive, to: request)
+        return try await FileResponse.thumbnail(
+            of: file.path, size ?? .small, version: version, in: file.drive, for: request)
     }
 
-    static func getPage(_ request: FilesRequest) async throws {
+    static func getPage(_ request: FilesRequest) async throws -> Download? {
         let version = try request.version
         let file = try request.file
-        try await PDFPageResponse.serve(
+        return try await PDFPageResponse.serve(
             request.captures[1], of: request.find(file, version: version, withBytes: true),
             in: file.drive, for: request.subject, request.drives, to: request.exchange)
     }

@@ -22,17 +22,23 @@ package struct BucketAuthorizer: Sendable {
 
     let access: ObjectAccess
     private let source: Source
+    /// The edge's leases, or `nil` if the authorizer only explains.
+    private let leases: LeaseTable?
 
     /// - Parameter source: By default the edge's cache of buckets.
-    init(_ access: ObjectAccess, source: Source? = nil) {
-        self.access = access
+    init(_ access: ObjectAccess, leases: LeaseTable?, source: Source? = nil) {
+        (self.access, self.leases) = (access, leases)
         self.source = source ?? { try await access.buckets.open($0, deadline: $1).permissions }
     }
 
     /// Returns an authorizer that takes the buckets' permissions from another source.
     package func reading(from source: @escaping Source) -> BucketAuthorizer {
-        BucketAuthorizer(self.access, source: source)
+        BucketAuthorizer(self.access, leases: self.leases, source: source)
     }
+
+    /// Makes a revocation that a request has committed take effect at this edge at once. Other
+    /// edges wait for the invalidation.
+    package func accessChanged(in bucket: BucketName) { self.leases?.drop(in: bucket) }
 
     /// Requires that a request is allowed, now and for as long as it runs.
     ///

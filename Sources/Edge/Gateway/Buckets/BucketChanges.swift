@@ -29,7 +29,7 @@ import Primitives
         try await self.check(change, from: bucket.settings)
         let entries = self.entries([change.summary], in: bucket.name, ownedBy: bucket.owner)
         try await self.handle(bucket).configure(change, ownedBy: bucket.owner, audit: entries)
-        self.exchange.accessChanged(in: bucket.name)
+        self.authorizer.accessChanged(in: bucket.name)
     }
 
     /// Applies all or none of the changes that were derived from a bucket's settings.
@@ -44,7 +44,7 @@ import Primitives
         try await self.handle(bucket).configure(
             first, then: Array(changes.dropFirst()), ownedBy: bucket.owner, basis: bucket.settings,
             audit: self.entries(summaries, in: bucket.name, ownedBy: bucket.owner))
-        self.exchange.accessChanged(in: bucket.name)
+        self.authorizer.accessChanged(in: bucket.name)
     }
 
     /// Changes the tags, ACL or lock of a version. It throws the same errors.

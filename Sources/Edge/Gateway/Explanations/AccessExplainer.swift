@@ -132,7 +132,7 @@ package struct AccessExplainer: Sendable {
         }
         request.client = AccessRequest.Client(
             address: question.address ?? "", isSecure: true, referer: nil, userAgent: nil)
-        let permission = try await BucketAuthorizer(self.drives.objects).preview(
+        let permission = try await BucketAuthorizer(self.drives.objects, leases: nil).preview(
             request, of: principal, by: permissions, deadline: deadline)
         var details = ["the request needs s3:\(request.action.title)"]
         if let scope = principal?.scope { details.append("the key has \(scope.summary)") }

@@ -110,10 +110,10 @@ package final class LeaseTable: Sendable {
     ///
     /// - Returns: Whether it has responded.
     /// - Throws: What `ReadyResponse.serve` throws.
-    func reuse(for exchange: APIExchange) async throws -> Bool {
+    package func reuse(for exchange: APIExchange) async throws -> Bool {
         guard let key = exchange.requestClass.reuseKey, exchange.cacheNode == nil,
             let hit = self.find(key, for: exchange.request, at: exchange.loop.now),
-            exchange.cacheForRedirect(in: self.access.metadata.cluster) == nil
+            exchange.cacheForRedirect == nil
         else { return false }
         if hit.needsReadIndex {
             // A share link or public object must see every acknowledged change, even one of a
@@ -184,40 +184,56 @@ package final class LeaseTable: Sendable {
 
     // MARK: Issuing
 
-    /// Makes a lease of an authorized GET. Sends it to a cache node, and the content to any other
-    /// client.
+    /// Returns a basis for the request's lookups, or `nil` if no other request may get its response
+    /// anyway, because its `ReuseKey` lacks something that can influence it.
+    package func makeBasis(for exchange: APIExchange) -> Basis? {
+        let (head, credential) = (exchange.head, exchange.requestClass.credential)
+        guard exchange.requestClass.reuseKey != nil, head.method == .get else { return nil }
+        // At an edge, presigned reads stay linearizable. A cache node builds its own key, for the
+        // credential that it sees. If it takes a bucket's folder `s` for a share link, that key
+        // lacks the cookies, and it would serve the lease to clients without them.
+        let named = head.headers.first(named: CacheHeader.credential) ?? []
+        let isKeyed =
+            exchange.cacheNode == nil
+            ? credential != .presigned : named.elementsEqual(credential.rawValue.utf8)
+        return isKeyed ? Basis(at: exchange.loop.now, history: self.hasChanged) : nil
+    }
+
+    /// Sends a download: as a lease to a cache node, and as bytes to any other client, for whose
+    /// later requests it leaves a lease if it can.
     ///
-    /// - Parameter audit: Records each later read, if the content is a file in a drive.
-    func serve(
-        _ reader: ObjectReader, _ settings: ObjectResponse, isInBucket: Bool,
-        audit: ReadAudit.Recorder? = nil, by delivery: Delivery, to exchange: APIExchange
+    /// - Parameters:
+    ///   - basis: The result of `makeBasis`. It must still be recording, since the bucket's key and
+    ///     CORS rules are looked up here.
+    ///   - commonHeaderBytes: The length of the exchange's headers before the API added its own.
+    /// - Throws: What `ObjectResponse.send` throws.
+    package func send(
+        _ download: Download, to exchange: APIExchange, basis: Basis?, commonHeaderBytes: Int
     ) async throws {
-        try settings.checkVersion(of: reader.head)
-        var settings = settings
-        // `policy` sandboxes stored content, so that its scripts can't act as a signed-in user.
-        // `bucketPrefix` is non-empty only on a bucket's own host name. That is a separate origin
-        // from the one where users sign in, so it needs no sandbox.
-        if !exchange.bucketPrefix.isEmpty { settings.policy = .unrestricted }
-        let rules = exchange.cacheNode == nil ? [] : await self.rules(at: delivery.bucketPath)
+        // A lease is for a whole body, and a download limit counts the bytes that are sent.
+        guard basis?.reads != nil || exchange.cacheNode != nil, exchange.head.method == .get,
+            download.part == nil, exchange.admitDownload == nil
+        else { return try await download.send(to: exchange) }
+        let (reader, settings) = (try await download.open(exchange), download.response)
+        let rules = exchange.cacheNode == nil ? [] : await self.rules(at: exchange.bucketPath)
         // The response is decided, so take the basis now. What is read from here on only finds its
         // bytes, and must not keep the lease from being reused.
-        let (reads, now) = (delivery.basis?.reads, self.access.environment.wallClock)
+        let (reads, now) = (basis?.reads, self.access.environment.wallClock)
         let own = settings.isPublic ? reader.head.cacheControl(at: now)?.lifetime : nil
         let expiry = exchange.authorization.limits.expires.map { $0 - now }
         let response = ReadyResponse(
             reader.head, settings,
-            apiHeaders: HeaderBlock(
-                lines: exchange.commonHeaders.bytes[delivery.commonHeaderBytes...]),
+            apiHeaders: HeaderBlock(lines: exchange.commonHeaders.bytes[commonHeaderBytes...]),
             crossOrigin: rules, validity: [expiry, own].compactMap { $0 }.min())
         let options = reads.flatMap {
-            self.options($0, of: reader.head, isInBucket: isInBucket, exchange, at: now)
+            self.options($0, of: reader.head, isInBucket: download.isInBucket, exchange, at: now)
         }
         func add(_ key: LeaseIndex.Key) -> FeedPosition? {
             let number = self.count.add(1, ordering: .relaxed).newValue
             return self.add(basedOn: reads ?? [], options, for: exchange.cacheNode?.node) {
                 IssuedLease(
-                    key, number: number, response, reader.content, options: $0, audit: audit,
-                    for: exchange)
+                    key, number: number, response, reader.content, options: $0,
+                    audit: download.audit, for: exchange)
             }
         }
         guard let node = exchange.cacheNode?.node else {
@@ -238,9 +254,8 @@ package final class LeaseTable: Sendable {
                 lifetime: options.lifetime, network: options.limits.network, groups: options.groups,
                 position: position, staleIfError: options.staleIfError)
         }
-        await self.send(
-            ContentLease(token: token, response: response, content: content, reuse: reuse),
-            to: exchange)
+        let lease = ContentLease(token: token, response: response, content: content, reuse: reuse)
+        await self.send(lease, to: exchange)
     }
 
     private func send(_ lease: consuming ContentLease, to exchange: APIExchange) async {

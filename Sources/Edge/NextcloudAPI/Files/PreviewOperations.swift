@@ -15,38 +15,35 @@ enum PreviewOperations {
     /// An older form, which continues with `X/Y/PATH`.
     private static let prefix = Array("/index.php/apps/files/api/v1/thumbnail/".utf8)
 
-    /// Serves a preview request. Returns `false` for any other request.
-    static func handle(_ request: DAVRequest) async throws -> Bool {
-        guard request.head.method == .get else { return false }
+    /// Returns the thumbnail that a request asks for, or `nil` if it isn't a preview request.
+    static func find(_ request: DAVRequest) async throws -> Download? {
+        guard request.head.method == .get else { return nil }
         let url = request.head.path
         if url.starts(with: Self.prefix) {
             let words = try DAVPath.segments(of: url.dropFirst(Self.prefix.count))
             let file = try await self.file(at: words.dropFirst(2).joined(separator: "/"), request)
-            try await self.send(file, covering: Array(words.prefix(2)), request)
-            return true
+            return try await self.thumbnail(of: file, covering: Array(words.prefix(2)), request)
         }
-        guard self.paths.contains(String(repairing: url)) else { return false }
+        guard self.paths.contains(String(repairing: url)) else { return nil }
         let form = try await RequestParameters(request.exchange)
-        let file = try await self.file(form, request)
-        try await self.send(file, covering: ["x", "y"].compactMap { form[$0] }, request)
-        return true
+        let sides = ["x", "y"].compactMap { form[$0] }
+        return try await self.thumbnail(of: self.file(form, request), covering: sides, request)
     }
 
-    private static func send(
-        _ file: (ItemPath, BucketName), covering sides: [String], _ request: DAVRequest
-    ) async throws {
+    private static func thumbnail(
+        of file: (ItemPath, BucketName), covering sides: [String], _ request: DAVRequest
+    ) async throws -> Download {
         let (path, drive) = file
-        let exchange = request.exchange
         let pixels = sides.compactMap { Int($0) }.max() ?? 0
         let size = ThumbnailSize.allCases.first { $0.pixels >= pixels } ?? .large
         let thumbnail = try await request.drive(drive).thumbnail(
-            of: path, size: size, on: exchange.loop)
+            of: path, size: size, on: request.exchange.loop)
         guard let thumbnail else {
             throw DAVProblem(.notFound, "No preview is available for this file")
         }
         var response = ObjectResponse()
         response.overrides = [ObjectHeader(name: "cache-control", value: "private, no-cache")]
-        try await response.serve(thumbnail, in: drive, of: request.drives.objects, to: exchange)
+        return Download(thumbnail, in: drive, of: request.drives.objects, as: response)
     }
 
     private static func file(

@@ -13,17 +13,26 @@ struct VersionCollection {
     /// The percent-encoded path of the collection.
     let base: String
 
-    func respond(_ names: [String]) async throws {
+    func respond(_ names: [String]) async throws -> Download? {
         guard names.count > 1, let number = UInt64(names[1]) else { throw DAVProblem.notFound }
         let item = try await self.request.item(ofSyncID: number)
         guard names.count > 2 else {
             guard self.request.head.method == Method("PROPFIND") else { throw Self.notAllowed }
-            return try await self.list(item, as: names[1])
+            try await self.list(item, as: names[1])
+            return nil
         }
         let version = try await self.version(named: names[2], of: item)
+        let (path, drive) = (ItemPath(from: item.number), try self.request.drive(item.drive))
         switch self.request.head.method.description {
-        case "GET", "HEAD": try await self.get(version, of: item)
-        case "MOVE": try await self.restore(version, of: item)
+        case "GET", "HEAD":
+            let found = try await drive.find(path, version: version, withBytes: true)
+            return try FileResponse.download(
+                found, in: item.drive, for: self.request, isDownload: true)
+        case "MOVE":
+            // This restores the version. The current content is kept as another version.
+            try await drive.copyFile(path, version: version, to: path)
+            await self.request.respond(.noContent)
+            return nil
         default: throw Self.notAllowed
         }
     }
@@ -78,20 +87,5 @@ struct VersionCollection {
             response.end(withDescription: "Only the newest \(versions.count) versions are listed")
         }
         try await self.request.respond(response)
-    }
-
-    private func get(_ version: VersionID, of item: DriveItem) async throws {
-        let found = try await self.request.drive(item.drive)
-            .find(ItemPath(from: item.number), version: version, withBytes: true)
-        try await FileResponse.serve(
-            found, in: item.drive, for: self.request.subject, of: self.request.drives,
-            to: self.request.exchange, isDownload: true)
-    }
-
-    /// Restores a version. The current content is kept as another version.
-    private func restore(_ version: VersionID, of item: DriveItem) async throws {
-        let path = ItemPath(from: item.number)
-        try await self.request.drive(item.drive).copyFile(path, version: version, to: path)
-        await self.request.respond(.noContent)
     }
 }

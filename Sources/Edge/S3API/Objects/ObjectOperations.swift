@@ -9,7 +9,7 @@ import Signing
 /// The S3 operations on a single object.
 package enum ObjectOperations {
     /// Serves GetObject and HeadObject.
-    static func get(_ object: ObjectName, _ request: S3Request) async throws {
+    static func get(_ object: ObjectName, _ request: S3Request) async throws -> Download? {
         try self.refuseCustomerKeys(request.headers)
         var response = ObjectResponse()
         response.version = try request.query.version()
@@ -24,15 +24,12 @@ package enum ObjectOperations {
             throw S3Refusal(.invalidRequest, "Anonymous requests can't override response headers")
         }
         do {
-            try await response.serve(
+            let download = try await Download.find(
                 HashedObject(object.key, in: object.bucket), of: request.store(of: object.bucket),
-                to: request.exchange
-            ) { head in
-                // The object may have been replaced since the request was authorized, by one with
-                // other tags or another ACL. So check the version that is about to be sent.
-                try permission.check(head)
-                request.exchange.extendHeaders { $0.addControls(of: head, permission) }
-            }
+                as: response, under: permission, for: request.exchange)
+            guard let download else { return nil }
+            request.exchange.extendHeaders { $0.addControls(of: download.head, permission) }
+            return download
         } catch {
             throw await self.addDeleteMarker(of: object, to: Refusal(of: error), request)
         }

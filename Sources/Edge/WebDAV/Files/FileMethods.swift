@@ -9,7 +9,7 @@ import Primitives
 
 /// `GET`, `HEAD`, `PUT`, `MKCOL` and `DELETE`.
 package enum FileMethods {
-    static func get(_ request: DAVRequest, _ path: DAVPath) async throws {
+    static func get(_ request: DAVRequest, _ path: DAVPath) async throws -> Download? {
         guard case .item(let drive, let item) = path.place,
             let found = try await request.find(item, in: drive, withBytes: true)
         else { throw DAVProblem.notFound }
@@ -21,20 +21,25 @@ package enum FileMethods {
             guard request.head.method == .head else {
                 throw DAVProblem(.methodNotAllowed, "This is a folder. Use PROPFIND to list it")
             }
-            return await request.respond(
+            await request.respond(
                 .ok, extend: { headers in ETag(found.item.davETag).map { headers.add(etag: $0) } })
+            return nil
         }
         if let sum = FileChecksums(file.head).preferred {
             request.exchange.extendHeaders { $0.addChecked("OC-Checksum", sum) }
         }
-        try await FileResponse.serve(
-            found, in: drive, for: request.subject, of: request.drives, to: request.exchange,
-            modified: quirks.time(found.item.modified), etag: found.item.davETag)
-        if request.head.method == .get, request.exchange.cause == nil {
+        var download = try FileResponse.download(
+            found, in: drive, for: request, modified: quirks.time(found.item.modified),
+            etag: found.item.davETag)
+        download.completions.append { [exchange = request.exchange] in
+            guard request.head.method == .get, exchange.status != nil, exchange.cause == nil else {
+                return
+            }
             let device = request.device(in: drive)
-            if request.exchange.status == .ok { await device?.didTransferContent(of: found.item) }
+            if exchange.status == .ok { await device?.didTransferContent(of: found.item) }
             await device?.didTransfer([found.located])
         }
+        return download
     }
 
     // MARK: Writing

@@ -68,9 +68,9 @@ import Wire
                 try await reader.expect(
                     403, line, headers: ["Cookie": "CloudFront-Signature=AAAA; \(cookies)"])
             }
-            // A cache node of release 0.1.0 would store the lease under the bare URL.
-            let old = try await ben.send(as: cache, .get, Self.path, headers: valid)
-            try expectNil(ContentLease(decoding: old.body).reuse)
+            // A cache node that hasn't seen the cookies would store the lease under the bare URL.
+            let unaware = try await ben.send(as: cache, .get, Self.path, headers: valid)
+            try expectNil(ContentLease(decoding: unaware.body).reuse)
 
             _ = try await ben.testbed.submit(AnyCommand(RemoveURLKey(id: "K")), in: .system)
             try await ben.waitForRevocation()

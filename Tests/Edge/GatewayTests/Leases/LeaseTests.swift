@@ -226,7 +226,8 @@ extension APIClient {
             let link = try await ben.link(id)
             try await ben.wait(.seconds(1))
             let response = try await ben.send(
-                as: cache, .get, link.string("path"), headers: [CacheHeader.client: "192.0.2.9"])
+                as: cache, .get, link.string("path"),
+                headers: [CacheHeader.client: "192.0.2.9", CacheHeader.credential: "shareLink"])
             let lease = try ContentLease(decoding: response.body)
             guard case .chunks(let run, frames: nil) = lease.content, lease.reuse != nil else {
                 throw Testbed.Timeout(reason: "not a reusable lease without frames")
@@ -255,13 +256,43 @@ extension APIClient {
         }
     }
 
+    @Test func `a cache node may reuse a lease only if it has named the request's credential`()
+        throws
+    {
+        try APIClient.run(hasAllSlots: true) { ada, ben in
+            let cache = try await ben.testbed.addCache()
+            let id = try await ben.expect(201, "PUT content/ben/a", body: bytes(10)).string("id")
+            try await ada.expect(204, "PATCH users/ben", ["may_create_buckets": true])
+            try await ben.expect(200, "PUT /site")
+            try await ben.expect(
+                200, "PUT /site/a", text: "a", headers: ["x-amz-acl": "public-read"])
+            let (url, link) = (try await ben.target(of: id), try await ben.link(id).string("path"))
+            try await ben.wait(.seconds(2))
+            // The header and its values are spelled out, as the previous release's nodes send them.
+            let targets = [("signedURL", url), ("shareLink", link), ("anonymous", "/site/a")]
+            for (credential, target) in targets {
+                func isReusable(naming named: String?) async throws -> Bool {
+                    let headers = named.map { ["Holdfast-Credential": $0] } ?? [:]
+                    let response = try await ben.send(as: cache, .get, target, headers: headers)
+                    return try ContentLease(decoding: response.body).reuse != nil
+                }
+                try await ben.eventually { try await isReusable(naming: credential) }
+                for named in [nil, "cloudFrontURL"] {
+                    expectEqual(try await isReusable(naming: named), false, credential)
+                }
+            }
+        }
+    }
+
     @Test func `invented reads don't crowd other entries out of the audit log`() throws {
         try APIClient.run { _, ben in
             let cache = try await ben.testbed.addCache()
             let id = try await ben.expect(201, "PUT content/ben/a", body: bytes(10)).string("id")
             let target = try await ben.target(of: id)
             try await ben.wait(.seconds(1))
-            let lease = try ContentLease(decoding: try await ben.send(as: cache, .get, target).body)
+            let response = try await ben.send(
+                as: cache, .get, target, headers: [CacheHeader.credential: "signedURL"])
+            let lease = try ContentLease(decoding: response.body)
             let hits = (0..<3_000).map {
                 FeedRequest.Hit(
                     lease: lease.token, address: "192.0.\($0 >> 8).\($0 & 255)", count: 1)
