@@ -1,6 +1,6 @@
 import Primitives
 
-/// A release of Holdfast, such as 0.4.0, which clients and cache nodes name in their requests.
+/// A release of Holdfast, which clients and cache nodes name in their requests.
 ///
 /// They are upgraded apart from the cluster, so only the request can tell whether it is served.
 public struct Release: Sendable, Comparable, CustomStringConvertible {

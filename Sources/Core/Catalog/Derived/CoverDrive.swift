@@ -53,7 +53,7 @@ import Wire
         let isNewer = self.coverage.revision > old.revision
         tree.drive.derived.coverage = old.updated(to: self.coverage)
         if tree.drive.typeCounts == nil {
-            // Releases up to 0.2.0 have stored drives without one.
+            // Releases up to 0.2.0 have stored drives without them.
             var left = Self.maxCounted
             try tree.spaceCounter.resume(&left)
         }
