@@ -3,7 +3,7 @@
 // usage: node ops/types/check.mjs
 //
 // It writes the API's types to .build/types/api.d.ts, where editors find them too, and checks the project in
-// Sources/Web/app/tsconfig.json.
+// Sources/Web/app/tsconfig.json. Files that aren't in untyped.txt must also pass `noImplicitAny`.
 
 import {mkdirSync, readFileSync, writeFileSync} from "node:fs";
 import {createRequire} from "node:module";
@@ -35,7 +35,18 @@ export function check(edit = (_, text) => text) {
     // This leaves out the third-party libraries that vendor/ imports.
     const found = fileNames.map(name => program.getSourceFile(name)).flatMap(file =>
         [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file), ...ownErrors(program, file)]);
-    return [...new Set([error ?? [], errors, program.getOptionsDiagnostics(), found].flat().map(describe))];
+    const implicit = implicitAnyErrors(fileNames, options, host);
+    return [...new Set([error ?? [], errors, program.getOptionsDiagnostics(), found, implicit].flat().map(describe))];
+}
+
+/** The option holds for a whole program, so this makes a second one, and asks it only about the files that need types. */
+function implicitAnyErrors(fileNames, options, host) {
+    const untyped = new Set(readFileSync(`${root}ops/types/untyped.txt`, "utf8").split("\n").map(path => root + path));
+    const typed = fileNames.filter(name => name.startsWith(app) && !untyped.has(name));
+    if (typed.length === 0) return [];
+    const globals = fileNames.filter(name => name.endsWith(".d.ts"));
+    const program = ts.createProgram([...typed, ...globals], {...options, noImplicitAny: true}, host);
+    return typed.flatMap(name => program.getSemanticDiagnostics(program.getSourceFile(name)));
 }
 
 /**
