@@ -4,8 +4,8 @@ import Primitives
 /// the most, and there the oldest entry that hasn't been read since it was last examined.
 ///
 /// A tenant's size counts once more for each minute since its last insertion. Otherwise tenants
-/// that have left would keep an equal share forever. An eviction compares all tenants, so they
-/// must be accounts, and not names that a stranger can choose.
+/// that have left would keep an equal share forever. A full cache weighs all tenants every second,
+/// so they must be accounts, and not names that a stranger can choose.
 public struct FairCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     @usableFromInline
     struct Entry: Sendable {
@@ -28,6 +28,8 @@ public struct FairCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     private var sizeBytes = 0
     @usableFromInline var entries: [Key: Entry] = [:]
     private var shares: [String: Share] = [:]
+    /// The tenants by their weights at `time`. Only an eviction creates it, and it lasts a second.
+    private var ranking: (tenants: Holdings<String>, time: Instant)?
 
     public init(capacityBytes: Int) { self.capacityBytes = capacityBytes }
 
@@ -46,6 +48,7 @@ public struct FairCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     public mutating func insert(
         _ value: Value, for key: Key, sizeBytes: Int = 1, of tenant: String, at now: Instant
     ) -> [Value] {
+        if let time = self.ranking?.time, now - time >= .seconds(1) { self.ranking = nil }
         self.remove(key)
         guard sizeBytes <= self.capacityBytes else { return [] }
         var evicted: [Value] = []
@@ -56,6 +59,7 @@ public struct FairCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         self.shares[tenant, default: Share(lastInsertion: now)].lastInsertion = now
         self.shares[tenant]?.keys.insert(key, for: key, sizeBytes: sizeBytes)
         self.sizeBytes += sizeBytes
+        self.rank(tenant)
         return evicted
     }
 
@@ -66,13 +70,22 @@ public struct FairCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         self.sizeBytes -= entry.sizeBytes
         self.shares[entry.tenant]?.keys.remove(key)
         if self.shares[entry.tenant]?.keys.count == 0 { self.shares[entry.tenant] = nil }
+        self.rank(entry.tenant)
         return entry.value
     }
 
+    private mutating func rank(_ tenant: String) {
+        self.ranking?.tenants.remove(tenant, at: [tenant])
+        guard let time = self.ranking?.time, let share = self.shares[tenant] else { return }
+        self.ranking?.tenants.add(tenant, at: [tenant], weight: share.weight(at: time))
+    }
+
     private mutating func evict(at now: Instant) -> Value? {
-        guard let (_, tenant) = self.shares.map({ ($1.weight(at: now), $0) }).max(by: <) else {
-            return nil
+        if self.ranking == nil {
+            self.ranking = (Holdings(), now)
+            for tenant in self.shares.keys { self.rank(tenant) }
         }
+        guard let tenant = self.ranking?.tenants.victims.first else { return nil }
         while let key = self.shares[tenant]?.keys.evict(), let entry = self.entries[key] {
             guard entry.isVisited else { return self.remove(key) }
             self.entries[key]?.isVisited = false

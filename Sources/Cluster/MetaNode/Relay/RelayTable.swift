@@ -12,7 +12,7 @@ import Primitives
 /// For example, Ada pastes 1 MB while Ben reads and Cleo's laptop sleeps. Ben has it at once, and
 /// it stays for Cleo. Once the channel holds too much, Cleo is removed, since her queue is longest.
 ///
-/// A *division* is a part of a tenant, such as the visitors of one link; see `Tenant.path`.
+/// A *division* is a part of a tenant, such as the visitors of one link; see `Holdings`.
 package struct RelayTable: Sendable {
     package struct Limits: Sendable {
         package var channelMembers = RelayMember.maxCount
@@ -109,9 +109,8 @@ package struct RelayTable: Sendable {
         for scope in scopes {
             let rest = scope.tickets.filter { !victims.contains($0) }
             guard rest.count >= scope.limit else { continue }
-            guard let victim = self.victim(among: rest, for: tenant, weight: { _ in 1 }) else {
-                return nil
-            }
+            let losers = self.holdings(of: rest) { _ in 1 }.victims(for: tenant.path[...])
+            guard let victim = self.slowest(among: losers) else { return nil }
             victims.append(victim)
         }
         // Joining and leaving make every member's edge call for the list, and those calls wait for
@@ -135,33 +134,14 @@ package struct RelayTable: Sendable {
         self.members.compactMap { $0.value.tenant.name == name ? $0.key : nil }
     }
 
-    /// Chooses the longest queue in the heaviest division of the heaviest tenant.
-    ///
-    /// A newcomer only displaces those who would still have as much as it does. Where there are
-    /// none, the search continues in its own division. So one visitor with 50 sockets loses one to
-    /// the owner, to a visitor of another link, and to one at another address, but not to itself.
-    private func victim(among tickets: [UInt64], for newcomer: Tenant?, weight: (Member) -> Int)
-        -> UInt64?
-    {
-        var rest = tickets.compactMap { ticket in
-            self.members[ticket].map { (ticket: ticket, member: $0) }
+    private func holdings(of tickets: [UInt64], weight: (Member) -> Int) -> Holdings<UInt64> {
+        tickets.reduce(into: Holdings()) { holdings, ticket in
+            guard let member = self.members[ticket] else { return }
+            holdings.add(ticket, at: member.tenant.path[...], weight: weight(member))
         }
-        var own: [String]? = newcomer?.path
-        for depth in 0..<(rest.map { $0.member.tenant.path.count }.max() ?? 0) {
-            func division(_ path: [String]) -> String { depth < path.count ? path[depth] : "" }
-            var weights: [String: Int] = [:]
-            for entry in rest {
-                weights[division(entry.member.tenant.path), default: 0] += weight(entry.member)
-            }
-            guard let largest = weights.max(by: { ($0.value, $0.key) < ($1.value, $1.key) })
-            else { return nil }
-            if let path = own, largest.value > weights[division(path), default: 0] + 1 { own = nil }
-            let chosen = own.map(division) ?? largest.key
-            rest.removeAll { division($0.member.tenant.path) != chosen }
-        }
-        return own == nil ? self.slowest(among: rest.map { $0.ticket }) : nil
     }
 
+    /// Returns the member with the longest queue.
     private func slowest(among tickets: [UInt64]) -> UInt64? {
         let queues: [(Int, UInt64)] = tickets.map { (self.members[$0]?.queuedBytes ?? 0, $0) }
         return queues.max { $0 < $1 }?.1
@@ -277,13 +257,13 @@ package struct RelayTable: Sendable {
         }
         for tenant in tenants {
             while self.tenantBytes[tenant, default: 0] > self.limits.tenantBytes {
-                let tickets = self.tickets(of: tenant)
-                self.evict(self.victim(among: tickets, for: nil, weight: { $0.queuedBytes }))
+                let holdings = self.holdings(of: self.tickets(of: tenant), weight: \.queuedBytes)
+                self.evict(self.slowest(among: holdings.victims))
             }
         }
         while self.sizeBytes > self.limits.nodeBytes {
-            let tickets = Array(self.members.keys)
-            self.evict(self.victim(among: tickets, for: nil, weight: { $0.queuedBytes }))
+            let holdings = self.holdings(of: Array(self.members.keys), weight: \.queuedBytes)
+            self.evict(self.slowest(among: holdings.victims))
         }
     }
 

@@ -3,14 +3,14 @@ import Synchronization
 
 /// Limits the connections of a listener, in all and per client network.
 ///
-/// Connections last too long to queue for. At a limit, the tenant that has the most loses one, and
-/// likewise among its divisions. A new connection is refused only if that is its own division.
+/// Connections last too long to queue for. At a limit, the tenant that has the most loses one: see
+/// `Holdings`. A new connection is counted first, and refused only if its own division loses.
 ///
 /// With a limit of 4, let Ada have three connections and Bob one. If Bob opens another, one of
 /// Ada's is closed. If Ada does, it is refused. A *division* is a part of a tenant; see `Tenant`.
 public final class ConnectionTable: Sendable {
     /// A connection or HTTP/2 stream. `@unchecked Sendable`: the table's lock guards the variables.
-    public final class Entry: @unchecked Sendable {
+    public final class Entry: Equatable, @unchecked Sendable {
         public let stream: any ByteStream
         /// Whether the connection is waiting for the first byte of a request.
         public let isIdle = Atomic(true)
@@ -29,48 +29,8 @@ public final class ConnectionTable: Sendable {
             self.stream = stream
             self.hasSocket = hasSocket
         }
-    }
 
-    /// A tenant, one of its divisions, or at the root all tenants.
-    private struct Party {
-        var count = 0
-        var entries: [Entry] = []
-        var divisions: [String: Party] = [:]
-        /// The divisions by their counts, in the order in which they reached them.
-        var ranks: [Int: [String]] = [:]
-
-        mutating func add(_ change: Int, of entry: Entry, along path: ArraySlice<String>) {
-            self.count += change
-            guard let name = path.first else {
-                if change > 0 { return self.entries.append(entry) }
-                let index = self.entries.lastIndex { $0 === entry }
-                if let index { self.entries.remove(at: index) }
-                return
-            }
-            var party = self.divisions.removeValue(forKey: name) ?? Party()
-            // Most changes are to the division that is evicted, or to one that has just changed.
-            let isFirst = self.ranks[party.count]?.first == name
-            if let index = isFirst ? 0 : self.ranks[party.count]?.lastIndex(of: name) {
-                self.ranks[party.count]?.remove(at: index)
-                if self.ranks[party.count]?.isEmpty == true { self.ranks[party.count] = nil }
-            }
-            party.add(change, of: entry, along: path.dropFirst())
-            guard party.count > 0 else { return }
-            self.ranks[party.count, default: []].append(name)
-            self.divisions[name] = party
-        }
-
-        /// Returns the largest party's oldest idle connection, or else its newest one.
-        func excess(after newcomer: Entry) -> Entry? {
-            if let name = self.ranks.max(by: { $0.key < $1.key })?.value.first {
-                return self.divisions[name]?.excess(after: newcomer)
-            }
-            if self.entries.last === newcomer { return newcomer }
-            // Closing an HTTP/2 connection ends all its streams, so that is the last resort.
-            return self.entries.first { $0.isIdle.load(ordering: .relaxed) }
-                ?? self.entries.last { !$0.isMultiplexed.load(ordering: .relaxed) }
-                ?? self.entries.last
-        }
+        public static func == (a: Entry, b: Entry) -> Bool { a === b }
     }
 
     /// The entries under one limit.
@@ -78,19 +38,33 @@ public final class ConnectionTable: Sendable {
         let limit: Int
         var entries: [ObjectIdentifier: Entry] = [:]
         /// Kept only from reaching the limit until half of it is free, since it slows requests.
-        var ranking: Party?
+        var ranking: Holdings<Entry>?
 
-        mutating func add(_ change: Int, of entry: Entry) {
-            self.entries[ObjectIdentifier(entry)] = change > 0 ? entry : nil
-            if self.entries.count < self.limit / 2 { self.ranking = nil }
-            self.ranking?.add(change, of: entry, along: entry.path)
+        mutating func add(_ entry: Entry) {
+            self.entries[ObjectIdentifier(entry)] = entry
+            self.ranking?.add(entry, at: entry.path, number: entry.number)
             guard self.entries.count > self.limit, self.ranking == nil else { return }
-            let ordered = self.entries.values.sorted { $0.number < $1.number }
-            self.ranking = ordered.reduce(into: Party()) { $0.add(1, of: $1, along: $1.path) }
+            self.ranking = Holdings()
+            for entry in self.entries.values.sorted(by: { $0.number < $1.number }) {
+                self.ranking?.add(entry, at: entry.path, number: entry.number)
+            }
         }
 
+        mutating func remove(_ entry: Entry) {
+            self.entries[ObjectIdentifier(entry)] = nil
+            if self.entries.count < self.limit / 2 { self.ranking = nil }
+            self.ranking?.remove(entry, at: entry.path)
+        }
+
+        /// Returns the losing division's oldest idle connection, or else its newest one.
         func excess(after newcomer: Entry) -> Entry? {
-            self.entries.count > self.limit ? self.ranking?.excess(after: newcomer) : nil
+            guard self.entries.count > self.limit, let victims = self.ranking?.victims else {
+                return nil
+            }
+            if victims.last === newcomer { return newcomer }
+            // Closing an HTTP/2 connection ends all its streams, so that is the last resort.
+            return victims.first { $0.isIdle.load(ordering: .relaxed) }
+                ?? victims.last { !$0.isMultiplexed.load(ordering: .relaxed) } ?? victims.last
         }
     }
 
@@ -102,23 +76,15 @@ public final class ConnectionTable: Sendable {
         var lastNumber: UInt64 = 0
 
         mutating func move(_ entry: Entry, to owner: (Tenant, ClientNetwork?)?) {
+            // Each signed URL may have another tenant, which matters only to a ranking.
             let changesPools =
                 entry.owner == nil || owner == nil || entry.owner?.client != owner?.1
                 || self.isRanked(entry)
-            if changesPools { self.add(-1, of: entry) }
+            if changesPools { self.changePools(of: entry) { $0.remove(entry) } }
             self.lastNumber += 1
             entry.number = self.lastNumber
             entry.owner = owner
-            if changesPools { self.add(1, of: entry) }
-        }
-
-        /// Each signed URL may have another tenant, which matters only to a ranking.
-        mutating func attribute(_ entry: Entry, to tenant: Tenant) {
-            guard let owner = entry.owner, owner.tenant != tenant else { return }
-            if self.isRanked(entry) { return self.move(entry, to: (tenant, owner.client)) }
-            self.lastNumber += 1
-            entry.number = self.lastNumber
-            entry.owner?.tenant = tenant
+            if changesPools { self.changePools(of: entry) { $0.add(entry) } }
         }
 
         private func isRanked(_ entry: Entry) -> Bool {
@@ -132,13 +98,13 @@ public final class ConnectionTable: Sendable {
             return ofClient ?? self.sockets.excess(after: entry) ?? self.all.excess(after: entry)
         }
 
-        private mutating func add(_ change: Int, of entry: Entry) {
+        private mutating func changePools(of entry: Entry, _ change: (inout Pool) -> Void) {
             guard let owner = entry.owner else { return }
-            self.all.add(change, of: entry)
-            if entry.hasSocket { self.sockets.add(change, of: entry) }
+            change(&self.all)
+            if entry.hasSocket { change(&self.sockets) }
             guard let client = owner.client else { return }
             var pool = self.clients.removeValue(forKey: client) ?? Pool(limit: self.clientLimit)
-            pool.add(change, of: entry)
+            change(&pool)
             if !pool.entries.isEmpty { self.clients[client] = pool }
         }
     }
@@ -191,7 +157,10 @@ public final class ConnectionTable: Sendable {
 
     /// Counts a connection for the tenant that authentication has found.
     public func attribute(_ entry: Entry, to tenant: Tenant) {
-        self.state.withLock { $0.attribute(entry, to: tenant) }
+        self.state.withLock { state in
+            guard let owner = entry.owner, owner.tenant != tenant else { return }
+            state.move(entry, to: (tenant, owner.client))
+        }
     }
 
     public func tenant(of entry: Entry) -> Tenant? {

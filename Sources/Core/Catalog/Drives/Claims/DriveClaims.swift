@@ -47,9 +47,7 @@ struct DriveClaims {
     /// Aborts the emptiest and oldest upload of the largest division. The fuller half of all
     /// is safe, so that addresses alone can't destroy what somebody has sent.
     ///
-    /// A *division* is a group of visitors at one level of `FileUpload.Plan.divisions`, which go
-    /// from the widest to the narrowest. The search descends level by level. It stays in the
-    /// sender's own division until another one must yield, and from there follows the largest.
+    /// `FileUpload.Plan.divisions` is an upload's path in `Holdings`.
     ///
     /// - Throws: `.limitReached` unless that division has at least two more than the sender's own,
     ///   or the sender's has none and the upload has less than a part.
@@ -58,31 +56,27 @@ struct DriveClaims {
     ) throws {
         let (entry, drive) = (self.tree.entry, self.tree.name)
         let rows = ClaimKind.linkUpload.rows(of: user, in: drive, startingWith: link)
-        var uploads = try entry.view.collect(rows, entry.view.fileUpload(claimedBy:))
-        var bytes: [UploadID: UInt64] = [:]
-        for upload in uploads {
-            bytes[upload.id] = try entry.view.heldBytes(
-                of: UploadName(bucket: drive, id: upload.id))
+        let uploads = try entry.view.collect(rows, entry.view.fileUpload(claimedBy:)).map {
+            let bytes = try entry.view.heldBytes(of: UploadName(bucket: drive, id: $0.id))
+            return (bytes: bytes, id: $0.id, plan: $0.plan)
+        }.sorted { ($0.bytes, $0.id) < ($1.bytes, $1.id) }
+        // Uploads of upload-only sessions have no divisions. Padding makes them one of their own.
+        let depth = uploads.reduce(sender.count) { max($0, $1.plan.divisions.count) }
+        func path(_ divisions: [UInt64]) -> ArraySlice<String> {
+            (0..<depth).map { $0 < divisions.count ? String(divisions[$0]) : "" }[...]
         }
-        func held(_ upload: FileUpload) -> UInt64 { bytes[upload.id] ?? 0 }
-        uploads.sort { (held($0), $0.id) < (held($1), $1.id) }
-        let median = uploads.dropFirst(uploads.count / 2).first.map(held) ?? 0
-        var isOwn = true
-        for depth in 0..<uploads.reduce(sender.count, { max($0, $1.plan.divisions.count) }) {
-            func division(_ path: [UInt64]) -> UInt64 { path.dropFirst(depth).first ?? 0 }
-            let groups = Dictionary(grouping: uploads) { division($0.plan.divisions) }
-            let own = groups[division(sender)] ?? []
-            var largest: [FileUpload] = []
-            for upload in uploads where held(upload) <= median {
-                let group = groups[division(upload.plan.divisions)] ?? []
-                if group.count > largest.count { largest = group }
-            }
-            let yields = own.isEmpty && largest.contains { held($0) < $0.plan.partBytes }
-            if yields || largest.count > own.count + 1 { isOwn = false }
-            uploads = isOwn ? own : largest
+        // The emptiest is added last, so it comes last in its division, and decides its ties.
+        var holdings = Holdings<Int>()
+        for (index, upload) in uploads.enumerated().reversed() {
+            let isSafe = upload.bytes > uploads[uploads.count / 2].bytes
+            holdings.add(
+                isSafe ? nil : index, at: path(upload.plan.divisions), number: UInt64(index))
         }
-        guard !isOwn, let emptiest = uploads.first else { throw DriveRefusal.limitReached }
-        try entry.uploads.abort(UploadName(bucket: drive, id: emptiest.id))
+        let victims = holdings.victims(for: path(sender)) {
+            uploads[$0].bytes < uploads[$0].plan.partBytes
+        }
+        guard let emptiest = victims.last else { throw DriveRefusal.limitReached }
+        try entry.uploads.abort(UploadName(bucket: drive, id: uploads[emptiest].id))
     }
 
     /// Checks that a user may add to an item's grants or links. Only the owner may take more than
