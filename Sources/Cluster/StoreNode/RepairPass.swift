@@ -2,8 +2,14 @@ import Catalog
 import ChunkProtocol
 import Primitives
 
-/// One pass over a store's pending copies. It always continues in the group whose next chunks have
-/// the fewest copies.
+/// One pass over the copies that a store must create, the most urgent first.
+///
+/// Each group lists its own pending copies by `CopyPriority`. If the store finished one group
+/// before the next, a chunk's last copy in group 2 would wait behind millions in group 1 that have
+/// two. So the pass keeps a cursor for each group, and always continues at the most urgent one.
+///
+/// For example, group 1's page ends at `.margin(1)`, and group 2's at `.margin(0)`. The next pages
+/// then come from group 2, until it has reached `.margin(1)` too.
 package struct RepairPass {
     /// Copies of one page that are fetched with one call, and so share a sync.
     package struct Batch: Sendable {
@@ -21,15 +27,16 @@ package struct RepairPass {
     /// Where in the order of pending copies a pass begins. Only `all` includes conversions.
     package enum Scope {
         case all
+        /// Chunks that have their full margin, and only have to move.
         case moves
         /// Chunks that can't be read from their listed holders.
         case searches
 
-        fileprivate var start: PendingCopyCursor? {
+        fileprivate var start: CopyPriority {
             switch self {
-            case .all: nil
-            case .moves: .moves
-            case .searches: PendingCopyCursor(copyCount: .max - 1, key: PendingCopyCursor.moves.key)
+            case .all: .start
+            case .moves: .margin(2)
+            case .searches: .unreadable
             }
         }
     }
@@ -45,41 +52,39 @@ package struct RepairPass {
     var urgent: Set<ChunkKey> = []
     let scope: Scope
     /// The unfinished groups and their cursors.
-    private var cursors: [(group: GroupID, after: PendingCopyCursor?)]
+    private var cursors: [(group: GroupID, after: PendingCopyCursor)]
 
     package init(over groups: [GroupID], until end: Instant, scope: Scope = .all) {
         (self.end, self.scope) = (end, scope)
-        self.cursors = groups.map { ($0, scope.start) }
+        self.cursors = groups.map { ($0, PendingCopyCursor(scope.start)) }
     }
 
     /// The next page to fetch, or `nil` if the pass is complete.
-    package var next: (group: GroupID, after: PendingCopyCursor?)? {
-        self.cursors.min {
-            ($0.after?.copyCount ?? 0, $0.group) < ($1.after?.copyCount ?? 0, $1.group)
-        }
+    package var next: (group: GroupID, after: PendingCopyCursor)? {
+        self.cursors.min { ($0.after.priority, $0.group) < ($1.after.priority, $1.group) }
     }
 
     /// Whether more than conversions is left. Otherwise each round begins a new pass, so that no
     /// repair waits for them.
     package var hasRepairs: Bool {
         self.batches.first?.copies.first?.isConversion == false
-            || self.cursors.contains { $0.after?.copyCount != .max }
+            || self.cursors.contains { $0.after.priority != .conversion }
     }
 
-    /// Whether copies are left, but none of chunks without any margin.
+    /// Whether repairs are left, but none of a chunk without any margin. Then moves may go first.
     package var canYield: Bool {
         self.hasRepairs
             && !self.batches.contains { $0.copies.contains { self.urgent.contains($0.key) } }
-            && !self.cursors.contains { $0.after?.copyCount == 1 }
+            && !self.cursors.contains { $0.after.priority == .margin(0) }
     }
 
-    /// Returns whether a page may have chunks without any margin. Those that can be read come
-    /// first, and the others just before the conversions.
-    package static func mayLackMargin(after: PendingCopyCursor?, through: PendingCopyCursor?)
-        -> Bool
+    /// Returns whether a page may have chunks without any margin, readable or not.
+    ///
+    /// - Parameter through: The page's end, or `nil` if it is the group's last.
+    package static func mayLackMargin(after: PendingCopyCursor, through: PendingCopyCursor?) -> Bool
     {
-        let (first, last): (UInt8, UInt8) = (after?.copyCount ?? 0, through?.copyCount ?? .max)
-        return first <= 1 || first != UInt8.max && last >= UInt8.max - 1
+        let (first, last) = (after.priority, through?.priority ?? .conversion)
+        return first <= .margin(0) || (first <= .unreadable && .unreadable <= last)
     }
 
     /// Divides a page into batches, and advances its group's cursor.
@@ -88,9 +93,10 @@ package struct RepairPass {
     ) {
         var batches: [Batch] = []
         var open: [NodeID?: Int] = [:]
-        // A group's conversions are listed again after the repairs of all groups.
-        let isTheirTurn = self.cursors.contains { $0.group == group && $0.after?.copyCount == .max }
-        let copies = page.copies.items.prefix { isTheirTurn || !$0.isConversion }
+        // A page that runs into conversions is cut there, since other groups may have repairs.
+        // The group's cursor then waits at `.conversion` until it is the most urgent one.
+        let isConverting = self.cursors.first { $0.group == group }?.after.priority == .conversion
+        let copies = page.copies.items.prefix { isConverting || !$0.isConversion }
         for copy in copies {
             let source = copy.sources.first { !self.silent.contains($0) && isLive($0) }
             if let index = open[source], batches[index].copies.count < CopyChunksRequest.maxChunks,
@@ -103,15 +109,14 @@ package struct RepairPass {
             }
         }
         self.batches = batches[...]
-        self.passed(
-            group, through: copies.count < page.copies.items.count ? .conversions : page.copies.next
-        )
+        let isCut = copies.count < page.copies.items.count
+        self.passed(group, through: isCut ? PendingCopyCursor(.conversion) : page.copies.next)
     }
 
     /// Advances a group's cursor. `nil` finishes the group, after its last page or an error.
     package mutating func passed(_ group: GroupID, through place: PendingCopyCursor?) {
         self.cursors.removeAll { $0.group == group }
-        guard let place, self.scope == .all || place.copyCount != .max else { return }
+        guard let place, self.scope == .all || place.priority != .conversion else { return }
         self.cursors.append((group, place))
     }
 }

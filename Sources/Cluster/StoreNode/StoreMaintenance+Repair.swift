@@ -88,7 +88,7 @@ extension StoreMaintenance {
         }
     }
 
-    private func list(_ group: GroupID, after: PendingCopyCursor?, _ pass: inout RepairPass) async {
+    private func list(_ group: GroupID, after: PendingCopyCursor, _ pass: inout RepairPass) async {
         // A stale list is harmless: existing copies are only verified, and the group ignores
         // confirmations of unwanted ones.
         let list = PendingCopiesQuery(

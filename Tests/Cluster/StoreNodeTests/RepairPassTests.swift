@@ -4,17 +4,16 @@ import StoreNode
 import Testing
 
 struct RepairPassTests {
-    private static func place(_ copyCount: UInt8, _ counter: UInt64) -> PendingCopyCursor {
+    private static func place(_ priority: CopyPriority, _ counter: UInt64) -> PendingCopyCursor {
         let name = ChunkName(high: 1, low: counter)
-        return PendingCopyCursor(
-            copyCount: copyCount, key: ChunkKey(slot: Slot(rawValue: 1), name: name))
+        return PendingCopyCursor(priority, key: ChunkKey(slot: Slot(rawValue: 1), name: name))
     }
 
     @Test func `small copies share a call to a source that answers`() {
         let sizes = [UInt32](repeating: 9_000, count: 40) + [4 << 20, 4 << 20]
         let copies = sizes.map {
             PendingCopy(
-                key: Self.place(1, 1).key, sealedLength: $0,
+                key: Self.place(.margin(0), 1).key, sealedLength: $0,
                 sources: [NodeID(1), NodeID(2), NodeID(3)])
         }
         var pass = RepairPass(over: [GroupID(1)], until: Instant(nanoseconds: 1))
@@ -29,23 +28,30 @@ struct RepairPassTests {
     @Test func `moves overtake repairs, except those of last copies`() {
         let (group, end) = (GroupID(1), Instant(nanoseconds: 1))
         var repairs = RepairPass(over: [group], until: end)
-        repairs.passed(group, through: Self.place(1, 1))
+        repairs.passed(group, through: Self.place(.margin(0), 1))
         #expect(!repairs.canYield)
-        repairs.passed(group, through: Self.place(2, 1))
+        repairs.passed(group, through: Self.place(.margin(1), 1))
         #expect(repairs.canYield)
 
         var moves = RepairPass(over: [group], until: end, scope: .moves)
-        #expect(moves.next?.after?.copyCount == 3)
-        moves.passed(group, through: .conversions)
+        #expect(moves.next?.after.priority == .margin(2))
+        moves.passed(group, through: PendingCopyCursor(.conversion))
         #expect(moves.next?.group == nil)
     }
 
     @Test func `margins are looked up only where last copies or unreadable chunks may be`() {
-        func isLookedUp(_ first: UInt8, _ last: UInt8) -> Bool {
+        func isLookedUp(_ first: CopyPriority, _ last: CopyPriority) -> Bool {
             RepairPass.mayLackMargin(after: Self.place(first, 1), through: Self.place(last, 2))
         }
-        #expect(isLookedUp(1, 2) && isLookedUp(3, 254) && isLookedUp(2, 255))
-        #expect(!isLookedUp(2, 3) && !isLookedUp(255, 255))
+        #expect(isLookedUp(.margin(0), .margin(1)) && isLookedUp(.start, .margin(1)))
+        #expect(isLookedUp(.margin(2), .unreadable) && isLookedUp(.margin(1), .conversion))
+        #expect(!isLookedUp(.margin(1), .margin(2)) && !isLookedUp(.conversion, .conversion))
+    }
+
+    @Test func `priorities keep the bytes that rows and cursors have`() {
+        let priorities: [CopyPriority] = [.start, .margin(0), .margin(2), .unreadable, .conversion]
+        #expect(priorities.map(\.rawValue) == [0, 1, 3, 254, 255])
+        #expect((0...UInt8.max).allSatisfy { CopyPriority(rawValue: $0).rawValue == $0 })
     }
 
     @Test func `the window grows with the disks, and shrinks on a slow network`() {
@@ -66,7 +72,7 @@ struct RepairPassTests {
 
     @Test func `a store that missed a part of a holdings scan asks for another`() {
         let (now, group) = (Instant(nanoseconds: 1), GroupID(1))
-        let keys = [nil, Self.place(1, 1).key, Self.place(1, 2).key, nil]
+        let keys = [nil, Self.place(.margin(0), 1).key, Self.place(.margin(0), 2).key, nil]
         for (steps, isDue) in [([0, 1, 1, 2], false), ([0, 2], true), ([1, 2], true)] {
             var schedule = HoldingsSchedule(first: now)
             for step in steps {
@@ -102,21 +108,25 @@ struct RepairPassTests {
     }
 
     @Test func `chunks with the fewest copies come first across all groups`() {
-        // Each group's pending copies in order. Chunks without any copy come last.
+        // Each group's pending copies in order. Conversions come last.
         var owed: [GroupID: [PendingCopyCursor]] = [
-            GroupID(1): [Self.place(1, 1), Self.place(2, 2), Self.place(.max, 3)],
-            GroupID(2): [Self.place(1, 4), Self.place(1, 5), Self.place(2, 6)],
+            GroupID(1): [
+                Self.place(.margin(0), 1), Self.place(.margin(1), 2), Self.place(.conversion, 3),
+            ],
+            GroupID(2): [
+                Self.place(.margin(0), 4), Self.place(.margin(0), 5), Self.place(.margin(1), 6),
+            ],
             GroupID(3): [],
         ]
         var pass = RepairPass(over: owed.keys.sorted(), until: Instant(nanoseconds: 1))
-        var order: [UInt8] = []
+        var order: [CopyPriority] = []
         while let (group, _) = pass.next {
             let page = owed[group, default: []].first
             owed[group]?.removeFirst(page == nil ? 0 : 1)
-            if let page { order.append(page.copyCount) }
+            if let page { order.append(page.priority) }
             pass.passed(group, through: page)
         }
         // A group is at most a page ahead of the others.
-        #expect(order == [1, 1, 2, 1, 2, .max])
+        #expect(order == [.margin(0), .margin(0), .margin(1), .margin(0), .margin(1), .conversion])
     }
 }

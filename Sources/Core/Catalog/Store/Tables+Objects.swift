@@ -134,7 +134,7 @@ extension Tables {
     static let deletions = IndexTable<Key2<NodeID, ChunkKey>>(
         0x61,
         paidBy: .each(chunks, CatalogLimits.holdersPerChunk + CatalogLimits.fragmentNodesPerChunk))
-    /// The copies that each node must create, by `PendingCopyCursor.copyCount`.
+    /// The copies that each node must create, by `CopyPriority`.
     static let pendingCopies = IndexTable<Key3<NodeID, UInt8, ChunkKey>>(
         0x62,
         paidBy: .each(chunks, CatalogLimits.holdersPerChunk + CatalogLimits.fragmentNodesPerChunk))

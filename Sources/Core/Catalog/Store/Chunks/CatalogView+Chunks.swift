@@ -60,12 +60,12 @@ extension CatalogView {
 
     func pendingCopies(_ list: PendingCopiesQuery) throws(StoreError) -> PendingCopyPage {
         let asOf = try self.applied()?.index ?? .zero
-        let after = list.after.map { (list.node, $0.copyCount, $0.key) }
+        let after = list.after.map { (list.node, $0.rawPriority, $0.key) }
         let cursor = self.scan(Tables.pendingCopies.prefix(list.node).after(after))
         let copies = try PageBudget(max(1, list.limit), in: self).page(of: cursor) {
             (pair) throws(StoreError) -> (PendingCopy?, PendingCopyCursor) in
-            let (_, copyCount, key) = try pair.fields()
-            let place = PendingCopyCursor(copyCount: copyCount, key: key)
+            let (_, priority, key) = try pair.fields()
+            let place = PendingCopyCursor(CopyPriority(rawValue: priority), key: key)
             // If the slot has moved, its new owner instructs the node.
             guard try self.owns(place.key.slot),
                 let row = try self.chunk(place.key.name, in: place.key.slot)

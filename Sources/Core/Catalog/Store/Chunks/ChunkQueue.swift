@@ -1,3 +1,4 @@
+import Placement
 import Primitives
 
 /// A group's queues of chunks, each ordered by log time. Raw values never change.
@@ -40,6 +41,11 @@ extension ChunkRow {
             ? keys : keys + self.repairIndexKeys(of: key)
     }
 
+    private func priority(of key: ChunkKey) -> CopyPriority {
+        if self.isConversion(key.name.fragment) { return .conversion }
+        return self.margin < 0 ? .unreadable : .margin(self.margin)
+    }
+
     /// A chunk that is marked for deletion needs no new copies, but its pending deletions remain.
     private func repairIndexKeys(of key: ChunkKey) -> [RowKey<Void>] {
         var keys: [RowKey<Void>] = []
@@ -49,7 +55,7 @@ extension ChunkRow {
             guard self.isLive, self.isWanted(record.fragment) else { continue }
             // A node must delete its old copy before it creates a new one.
             for node in record.pendingCopies where !record.pendingDeletions.contains(node) {
-                keys.append(Tables.pendingCopies[node, PendingCopyCursor(self, own).copyCount, own])
+                keys.append(Tables.pendingCopies[node, self.priority(of: own).rawValue, own])
             }
         }
         guard self.isLive else { return keys }

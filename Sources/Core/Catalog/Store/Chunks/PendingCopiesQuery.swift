@@ -17,22 +17,17 @@ import Wire
     }
 }
 
-/// A position in a node's pending copies. Chunks with the fewest copies come first. Those with none
-/// come later, because there may be no source to copy from, and conversions last.
-@Wire @Memberwise public struct PendingCopyCursor: WireMessage, Equatable {
-    /// The position before the first conversion.
-    public static let conversions = Self(
-        copyCount: .max, key: ChunkKey(slot: Slot(rawValue: 0), name: ChunkName(high: 0, low: 0)))
-    /// The position before the first chunk that has its full margin, and only has to move.
-    public static let moves = Self(copyCount: 3, key: Self.conversions.key)
-
-    /// The chunk's margin plus one, 254 if it can't be read, or 255 for a conversion.
-    public let copyCount: UInt8
+/// A position in a node's pending copies, which are ordered by priority and then by key.
+@Wire public struct PendingCopyCursor: WireMessage, Equatable {
+    let rawPriority: UInt8
     public let key: ChunkKey
 
-    init(_ row: ChunkRow, _ key: ChunkKey) {
-        let count = row.margin < 0 ? 254 : UInt8(clamping: row.margin + 1)
-        self.init(copyCount: row.isConversion(key.name.fragment) ? .max : count, key: key)
+    public var priority: CopyPriority { CopyPriority(rawValue: self.rawPriority) }
+
+    /// Without a key, the position is before the first copy that has this priority.
+    public init(_ priority: CopyPriority, key: ChunkKey? = nil) {
+        self.rawPriority = priority.rawValue
+        self.key = key ?? ChunkKey(slot: Slot(rawValue: 0), name: ChunkName(high: 0, low: 0))
     }
 }
 
