@@ -23,19 +23,34 @@ package enum NodeCallKind {
     package let cache: CacheReport?
 }
 
-/// Asks every node for its report, and derives the cluster's status. It calls no Raft group, so it
-/// works without a quorum.
+/// Finds out the cluster's health by asking the nodes for their reports. It calls no Raft group, so
+/// it works without a quorum.
 ///
-/// Any node does so on demand, but only the *monitors*, the replicas of group 0, do periodically.
+/// If every node asked all others, 100 nodes would make 10,000 calls every two seconds. So only the
+/// *monitors*, the replicas of group 0, `check` periodically, and other nodes do so on demand.
+///
+/// - `check` asks all nodes, and derives the whole `ClusterStatus`.
+/// - A monitor sends a `HealthSummary` of its last status with each request, which `answer` keeps.
+/// - The other nodes `follow` the monitors: they adopt such a summary, and have no status.
+///
+/// For example, monitor 1 finds that store 7 is down, and says so when it next asks edge 9 for its
+/// report. So edge 9 has `node_down` among its `problems`, without ever calling store 7.
 package struct HealthMonitor: Sendable {
     struct State {
+        /// The reports that `check` has collected.
         var table = ReportTable()
-        /// The table of `follow`, which would erase the reports of the nodes that it doesn't ask.
-        var partialTable = ReportTable()
+        /// Those of `follow`. In `table`, it would erase the reports of the nodes it doesn't ask.
+        var followTable = ReportTable()
         var latest: ClusterStatus?
         var summary: HealthSummary?
         /// What each monitor has sent last.
         var received: [NodeID: (summary: HealthSummary, time: Instant)] = [:]
+    }
+
+    /// The reports of the nodes that have answered one set of requests.
+    private struct Round {
+        let asked: Instant
+        let reports: [NodeReport]
     }
 
     /// A backup that an operator created counts as too old after this time.
@@ -46,54 +61,57 @@ package struct HealthMonitor: Sendable {
     /// All monitors of one client share their reports.
     package init(_ cluster: ClusterClient) { self.cluster = cluster }
 
-    /// The result of the last `check` or `follow`, or `nil` before the first.
+    /// The result of the last `check`, or `nil` if there was none, or a `follow` came after it.
     package var latest: ClusterStatus? { self.cluster.health.withLock { $0.latest } }
 
-    /// Whether any node was short of disk space in `latest`.
-    package var isNearlyFull: Bool {
-        self.latest?.problems.contains { $0.check == .nearlyFull } ?? false
+    /// What the last `check` or `follow` has found, or `nil` before the first.
+    package var problems: [HealthProblem]? {
+        self.cluster.health.withLock { $0.latest?.problems ?? $0.summary?.problems }
     }
 
-    /// Whether `latest` reports a replica that was set aside, in the way of either cluster version.
+    /// Whether any node is short of disk space.
+    package var isNearlyFull: Bool { self.problems?.contains { $0.check == .nearlyFull } ?? false }
+
+    /// Whether `problems` has a replica that was set aside, in the way of either cluster version.
     package var mayHaveSetAside: Bool {
-        self.latest?.problems.contains { [.replicaSetAside, .replicaDamaged].contains($0.check) }
-            ?? false
+        self.problems?.contains { [.replicaSetAside, .replicaDamaged].contains($0.check) } ?? false
     }
 
-    /// The summary of `latest`, or the one that it is based on.
+    /// The summary of `latest`, or the one that `follow` has adopted.
     package var summary: HealthSummary? { self.cluster.health.withLock { $0.summary } }
 
     /// Asks all nodes, and returns the status within `ReportTable.timeout`.
     package func check(asMonitor: Bool = false) async -> ClusterStatus {
-        var known = self.known
-        known.problems = self.latest?.problems ?? []
-        var status = await self.ask(known, telling: asMonitor ? self.summary : nil)
+        let outline = self.outline
+        let round = await self.ask(outline.nodes, telling: asMonitor ? self.summary : nil)
+        var status = self.complete(outline, with: round, in: \.table)
         let summary = HealthSummary(status)
         self.cluster.health.withLock { ($0.latest, $0.summary) = (status, summary) }
         if !asMonitor { status.caches = self.cluster.caches.map { ClusterStatus.Cache($0) } }
         return status
     }
 
-    /// Adopts the problems of the monitor that reaches the most nodes, and returns a status with
-    /// nothing else. If all monitors are silent, it asks them, and reports only what that shows.
-    package func follow() async -> ClusterStatus {
-        let (cluster, best) = (self.cluster, self.bestReceived)
-        var status = ClusterStatus(node: cluster.node.rawValue)
-        var few = status
-        let voters = best == nil ? cluster.systemVoters : []
-        few.nodes = Self.members(voters + [cluster.node]) { _ in true }
-        few.groups = [
-            ClusterStatus.Group(id: GroupID.system.rawValue, voters: voters.map(\.rawValue))
-        ]
-        few = await self.ask(few, telling: nil, isPartial: true)
-        few.problems.removeAll { $0.check != .noQuorum && $0.check != .nodeDown }
-        let own = HealthSummary(few)
-        var summary = best ?? own
-        // A clone must not report the progress of its original.
-        summary.progress[cluster.node] = own.progress[cluster.node]
-        status.problems = summary.problems
-        cluster.health.withLock { ($0.latest, $0.summary) = (status, summary) }
-        return status
+    /// Adopts the summary of the monitor that reaches the most nodes. If all monitors are silent,
+    /// it asks them, and makes its own.
+    package func follow() async {
+        let (node, received) = (self.cluster.node, self.bestReceived)
+        let own = await self.summarize(voters: received == nil ? self.cluster.systemVoters : [])
+        var summary = received ?? own
+        // A clone has the ID of its original, whose progress the monitor may have sent.
+        summary.progress[node] = own.progress[node]
+        self.cluster.health.withLock { ($0.latest, $0.summary) = (nil, summary) }
+    }
+
+    /// Asks only this node and the given voters of group 0. Their reports show which of them are
+    /// down, and whether the group has a quorum. Other checks would fail for want of reports.
+    private func summarize(voters: [NodeID]) async -> HealthSummary {
+        var outline = ClusterStatus(node: self.cluster.node.rawValue)
+        outline.nodes = Self.members(voters + [self.cluster.node]) { _ in true }
+        outline.groups = [.init(id: GroupID.system.rawValue, voters: voters.map(\.rawValue))]
+        let round = await self.ask(outline.nodes, telling: nil)
+        var status = self.complete(outline, with: round, in: \.followTable)
+        status.problems.removeAll { $0.check != .noQuorum && $0.check != .nodeDown }
+        return HealthSummary(status)
     }
 
     /// Answers a request for this node's report, and keeps the summary in it.
@@ -123,28 +141,32 @@ package struct HealthMonitor: Sendable {
             .summary
     }
 
-    private func ask(
-        _ known: ClusterStatus, telling summary: HealthSummary?, isPartial: Bool = false
-    ) async -> ClusterStatus {
-        let (cluster, asked) = (self.cluster, self.cluster.environment.now)
-        let (head, voters) = (summary?.encoded ?? [], cluster.systemVoters)
-        let reports = await known.nodes.concurrentMap { member in
+    /// Requests the members' reports, and sends `summary` to those that aren't monitors.
+    private func ask(_ members: [ClusterStatus.Member], telling summary: HealthSummary?) async
+        -> Round
+    {
+        let asked = self.cluster.environment.now
+        let (head, voters) = (summary?.encoded ?? [], self.cluster.systemVoters)
+        let reports = await members.concurrentMap { member in
             let head = voters.contains(NodeID(member.id)) ? [] : head
             return await self.report(of: member, head, by: asked + ReportTable.timeout)
-        }.compactMap { $0 }
-        let gone = Set(known.nodes.map(\.id).filter { !cluster.isLive(NodeID($0)) })
+        }
+        return Round(asked: asked, reports: reports.compactMap { $0 })
+    }
+
+    /// Records a round in a table, and fills in an outline from that table's reports.
+    private func complete(
+        _ outline: ClusterStatus, with round: Round, in table: WritableKeyPath<State, ReportTable>
+    ) -> ClusterStatus {
+        let (cluster, received) = (self.cluster, self.bestReceived)
+        let gone = Set(outline.nodes.map(\.id).filter { !cluster.isLive(NodeID($0)) })
         let removed = Set(cluster.state.withLock { $0.index.removed }.map(\.rawValue))
         let now = cluster.environment.now
-        let hasQuorum = self.bestReceived?.problems.contains { $0.check == .noQuorum } == false
-        let stalls = self.bestReceived?.details[HealthCheck.operationStalled.rawValue] ?? []
-        func evaluate(_ table: inout ReportTable) -> ClusterStatus {
-            table.isQuorumReported = hasQuorum
-            table.reportedStalls = stalls
-            for report in reports { table.record(report, asked: asked) }
-            return table.evaluate(known, asked: asked, gone: gone, removed: removed, now: now)
-        }
-        return cluster.health.withLock {
-            isPartial ? evaluate(&$0.partialTable) : evaluate(&$0.table)
+        return cluster.health.withLock { state in
+            for report in round.reports { state[keyPath: table].record(report, asked: round.asked) }
+            return state[keyPath: table].evaluate(
+                outline, asked: round.asked, gone: gone, removed: removed, monitor: received,
+                now: now)
         }
     }
 
@@ -167,10 +189,12 @@ package struct HealthMonitor: Sendable {
         return report
     }
 
-    /// What the cached tables say. Without them, only the first contacts are known.
-    private var known: ClusterStatus {
+    /// The part of a status that needs no reports: what the cached tables say should exist, and the
+    /// previous problems. Without the tables, only the first contacts are known.
+    private var outline: ClusterStatus {
         let cluster = self.cluster
         var status = ClusterStatus(node: cluster.node.rawValue)
+        status.problems = self.problems ?? []
         let (records, layout) = (cluster.nodes.sorted { $0.id < $1.id }, cluster.layout)
         let homes = layout?.allHomes ?? []
         status.nodes = records.filter(\.isPeer).map { self.member($0, in: layout, homes) }

@@ -28,12 +28,6 @@ public struct ReportTable: Sendable {
     /// When all groups last reported a count.
     private var lastCounted: Instant?
 
-    /// Whether a monitor says that all groups have a quorum. A node that asks only on demand can't
-    /// tell by itself how long an election has lasted.
-    public var isQuorumReported = false
-    /// The details of `operation_stalled` in a monitor's summary, for the same reason.
-    public var reportedStalls: [String] = []
-
     public init() {}
 
     /// Records the answer to a request made at `asked`, unless a later one was answered first.
@@ -49,9 +43,11 @@ public struct ReportTable: Sendable {
     ///   - asked: When the latest round of requests began.
     ///   - gone: The nodes whose processes are known to have ended.
     ///   - removed: The former members, which groups count as voters until they have replaced them.
+    ///   - monitor: What a monitor has sent. A node that asks only on demand can't tell by itself
+    ///     how long an election or a stall has lasted.
     public mutating func evaluate(
         _ known: ClusterStatus, asked: Instant, gone: Set<UInt32>, removed: Set<UInt32>,
-        now: Instant
+        monitor: HealthSummary? = nil, now: Instant
     ) -> ClusterStatus {
         var status = known
         let members = Set(known.nodes.map(\.id))
@@ -83,11 +79,15 @@ public struct ReportTable: Sendable {
                 report.groups.map { (node: report.node, replica: $0) }
             },
             by: { $0.replica.group })
+        let hasQuorum = monitor?.problems.contains { $0.check == .noQuorum } == false
         status.groups = known.groups.map {
-            self.judge($0, by: replicas[$0.id] ?? [], among: status.nodes, absent: absent, now)
+            self.judge(
+                $0, by: replicas[$0.id] ?? [], among: status.nodes, absent: absent,
+                isQuorumReported: hasQuorum, now)
         }
         let list = OperationList(status, planned: known.groups)
-        let stalls = self.reportedStalls + list.reportedStalls
+        let stalls =
+            (monitor?.details[HealthCheck.operationStalled.rawValue] ?? []) + list.reportedStalls
         status.operations = self.watch.observe(list.entries, stalls: stalls, at: now)
         status.tenants = TenantUsage.heaviest(Self.maxTenants, of: reports.flatMap(\.tenants))
         status.toleratedLosses = status.countToleratedLosses()
@@ -110,7 +110,8 @@ public struct ReportTable: Sendable {
 
     private mutating func judge(
         _ known: ClusterStatus.Group, by replicas: [(node: UInt32, replica: NodeReport.Replica)],
-        among nodes: [ClusterStatus.Member], absent: Set<UInt32>, _ now: Instant
+        among nodes: [ClusterStatus.Member], absent: Set<UInt32>, isQuorumReported: Bool,
+        _ now: Instant
     ) -> ClusterStatus.Group {
         var group = known
         // A replica that was removed from the group, or has yet to join it, knows nothing current.
@@ -130,7 +131,7 @@ public struct ReportTable: Sendable {
         }
         if group.leader != nil { self.lastLed[group.id] = now }
         let wasLed = self.lastLed[group.id].map { now - $0 < Self.electionLimit } ?? false
-        group.hasQuorum = wasLed || self.isQuorumReported
+        group.hasQuorum = wasLed || isQuorumReported
         return group
     }
 }

@@ -102,12 +102,12 @@ final class MemberStatus: AdminSource {
                 let isMonitor =
                     self.meta?.hasReplica(of: .system) == true
                     || cluster.systemVoters.contains(cluster.node)
-                let status =
-                    isMonitor ? await monitor.check(asMonitor: true) : await monitor.follow()
-                let stalls = (status.operations ?? []).compactMap(\.stall).prefix(64)
+                let status = isMonitor ? await monitor.check(asMonitor: true) : nil
+                if !isMonitor { await monitor.follow() }
+                let stalls = (status?.operations ?? []).compactMap(\.stall).prefix(64)
                 self.stalls.withLock { $0 = stalls.map(NodeReport.text) }
                 if !self.isStopping.load(ordering: .relaxed) {
-                    log.note(status.problems, at: loop.now)
+                    log.note(monitor.problems ?? [], at: loop.now)
                 }
             }
         }
@@ -306,7 +306,8 @@ final class MemberStatus: AdminSource {
     func metrics() async -> String {
         let gauges = StatusGauges()
         gauges.add(await self.report(includingKeys: false))
-        gauges.add(HealthMonitor(self.cluster).latest)
+        let health = HealthMonitor(self.cluster)
+        gauges.add(health.latest, problems: health.problems ?? [])
         if let backup = self.cluster.backupStatus {
             gauges.set(
                 "holdfast_backup_last_success_timestamp_seconds",

@@ -73,10 +73,10 @@ struct StatusGauges {
             "A long operation, such as a repair or a backup. 1: running; 2: waiting; 3: stalled.")
     }
 
-    /// - Parameter status: `nil` before the first check.
-    func add(_ status: ClusterStatus?) {
+    /// - Parameter status: `nil` before the first check, and on a node that follows the monitors.
+    func add(_ status: ClusterStatus?, problems: [HealthProblem]) {
         for check in HealthCheck.allCases {
-            let fails = status?.problems.contains { $0.check == check } ?? false
+            let fails = problems.contains { $0.check == check }
             self.set(
                 "holdfast_health_check", ["check": check.rawValue], to: fails ? 1 : 0,
                 "Whether a health check of the cluster fails, as this node sees it.")

@@ -88,7 +88,7 @@ import Testing
     }
 
     private static func failing(at index: Int, _ testbed: Testbed) throws -> [HealthCheck]? {
-        HealthMonitor(try testbed.node(index).cluster).latest?.problems.map(\.check)
+        HealthMonitor(try testbed.node(index).cluster).problems?.map(\.check)
     }
 
     @Test(.full) func `an idle node and a write cost little more than in a cluster of five`() throws

@@ -23,7 +23,7 @@ struct HealthMail: LeaderDuty {
     mutating func defaultPause() -> Duration { Self.pause }
 
     mutating func step() async throws(StoreError) -> Duration? {
-        let failing = HealthMonitor(self.lead.cluster).latest?.problems.map(\.check) ?? []
+        let failing = HealthMonitor(self.lead.cluster).problems?.map(\.check) ?? []
         let now = self.lead.now
         self.next = Dictionary(
             failing.map { ($0, self.next[$0] ?? now + Self.gracePeriod) }, uniquingKeysWith: min)

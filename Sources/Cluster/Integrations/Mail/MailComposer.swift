@@ -34,10 +34,10 @@ struct MailComposer {
         case .notification: return try await self.unread(allowed.map(\.content))
         case .shareLink(let token, let item): return try await self.shareLink(token, to: item)
         case .healthCheck(let name):
-            guard let status = HealthMonitor(self.lead.cluster).latest else {
+            guard let problems = HealthMonitor(self.lead.cluster).problems else {
                 throw MailRelay.Problem(description: "The cluster's health isn't known yet")
             }
-            return status.problems.first { $0.check.rawValue == name }.map(text.health)
+            return problems.first { $0.check.rawValue == name }.map(text.health)
         }
     }
 

@@ -103,8 +103,7 @@ enum ClusterOperations {
     {
         guard refusal.status == .unavailable else { return refusal }
         guard head.path.starts(with: Self.path),
-            HealthMonitor(cluster).latest?.problems.contains(where: { $0.check == .noQuorum })
-                == true
+            HealthMonitor(cluster).problems?.contains(where: { $0.check == .noQuorum }) == true
         else { return refusal.naming(silentGroupsOf: cluster) }
         let check = HealthCheck.noQuorum
         return Refusal(

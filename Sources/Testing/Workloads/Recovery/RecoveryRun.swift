@@ -176,7 +176,7 @@ package final class RecoveryRun: @unchecked Sendable {
             defer { self.cluster.lose(clone) }
             try await self.simulator.expect("node_cloned to name node \(name)") {
                 guard let client = self.cluster.node(on: others[0])?.cluster else { return false }
-                return HealthMonitor(client).latest?.problems.contains {
+                return HealthMonitor(client).problems?.contains {
                     $0.check.rawValue == "node_cloned" && $0.details.joined().contains(name)
                 } == true
             }
