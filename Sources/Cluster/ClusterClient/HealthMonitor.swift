@@ -72,7 +72,7 @@ package struct HealthMonitor: Sendable {
     /// Whether any node is short of disk space.
     package var isNearlyFull: Bool { self.problems?.contains { $0.check == .nearlyFull } ?? false }
 
-    /// Whether `problems` has a replica that was set aside, in the way of either cluster version.
+    /// Whether `problems` has a replica that was set aside, or a damaged one that may soon be.
     package var mayHaveSetAside: Bool {
         self.problems?.contains { [.replicaSetAside, .replicaDamaged].contains($0.check) } ?? false
     }

@@ -29,7 +29,7 @@ public struct FairCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     @usableFromInline var entries: [Key: Entry] = [:]
     private var shares: [String: Share] = [:]
     /// The tenants by their weights at `time`. Only an eviction creates it, and it lasts a second.
-    private var ranking: (tenants: Holdings<String>, time: Instant)?
+    private var ranking: (tenants: FairnessTree<String>, time: Instant)?
 
     public init(capacityBytes: Int) { self.capacityBytes = capacityBytes }
 
@@ -82,7 +82,7 @@ public struct FairCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
 
     private mutating func evict(at now: Instant) -> Value? {
         if self.ranking == nil {
-            self.ranking = (Holdings(), now)
+            self.ranking = (FairnessTree(), now)
             for tenant in self.shares.keys { self.rank(tenant) }
         }
         guard let tenant = self.ranking?.tenants.victims.first else { return nil }

@@ -12,7 +12,7 @@ import Primitives
 /// For example, Ada pastes 1 MB while Ben reads and Cleo's laptop sleeps. Ben has it at once, and
 /// it stays for Cleo. Once the channel holds too much, Cleo is removed, since her queue is longest.
 ///
-/// A *division* is a part of a tenant, such as the visitors of one link; see `Holdings`.
+/// A *division* is a part of a tenant, such as the visitors of one link; see `FairnessTree`.
 package struct RelayTable: Sendable {
     package struct Limits: Sendable {
         package var channelMembers = RelayMember.maxCount
@@ -109,7 +109,7 @@ package struct RelayTable: Sendable {
         for scope in scopes {
             let rest = scope.tickets.filter { !victims.contains($0) }
             guard rest.count >= scope.limit else { continue }
-            let losers = self.holdings(of: rest) { _ in 1 }.victims(for: tenant.path[...])
+            let losers = self.tree(of: rest) { _ in 1 }.victims(for: tenant.path[...])
             guard let victim = self.slowest(among: losers) else { return nil }
             victims.append(victim)
         }
@@ -134,10 +134,10 @@ package struct RelayTable: Sendable {
         self.members.compactMap { $0.value.tenant.name == name ? $0.key : nil }
     }
 
-    private func holdings(of tickets: [UInt64], weight: (Member) -> Int) -> Holdings<UInt64> {
-        tickets.reduce(into: Holdings()) { holdings, ticket in
+    private func tree(of tickets: [UInt64], weight: (Member) -> Int) -> FairnessTree<UInt64> {
+        tickets.reduce(into: FairnessTree()) { tree, ticket in
             guard let member = self.members[ticket] else { return }
-            holdings.add(ticket, at: member.tenant.path[...], weight: weight(member))
+            tree.add(ticket, at: member.tenant.path[...], weight: weight(member))
         }
     }
 
@@ -257,13 +257,13 @@ package struct RelayTable: Sendable {
         }
         for tenant in tenants {
             while self.tenantBytes[tenant, default: 0] > self.limits.tenantBytes {
-                let holdings = self.holdings(of: self.tickets(of: tenant), weight: \.queuedBytes)
-                self.evict(self.slowest(among: holdings.victims))
+                let tree = self.tree(of: self.tickets(of: tenant), weight: \.queuedBytes)
+                self.evict(self.slowest(among: tree.victims))
             }
         }
         while self.sizeBytes > self.limits.nodeBytes {
-            let holdings = self.holdings(of: Array(self.members.keys), weight: \.queuedBytes)
-            self.evict(self.slowest(among: holdings.victims))
+            let tree = self.tree(of: Array(self.members.keys), weight: \.queuedBytes)
+            self.evict(self.slowest(among: tree.victims))
         }
     }
 

@@ -9,15 +9,15 @@ extension TTLCache {
         let values = state.cached.lazy.filter { $0.value.value != nil }
             .map { (key: $0, owner: $1.owner, cost: max($1.sizeBytes, minCost), number: $1.number) }
             .sorted { ($0.cost, $1.number) < ($1.cost, $0.number) }
-        var holdings = Holdings<Int>()
+        var tree = FairnessTree<Int>()
         for (index, value) in values.enumerated() {
-            holdings.add(index, at: [value.owner], weight: value.cost, number: value.number)
+            tree.add(index, at: [value.owner], weight: value.cost, number: value.number)
         }
         while state.sizeBytes + sizeBytes > self.maxBytes / 4 * 3
             || state.cached.count - state.negativeKeys.count > self.maxEntries * 3 / 4,
-            let index = holdings.victims.last
+            let index = tree.victims.last
         {
-            holdings.remove(index, at: [values[index].owner])
+            tree.remove(index, at: [values[index].owner])
             state.remove(values[index].key)
         }
     }

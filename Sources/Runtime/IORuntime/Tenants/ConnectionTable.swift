@@ -4,7 +4,7 @@ import Synchronization
 /// Limits the connections of a listener, in all and per client network.
 ///
 /// Connections last too long to queue for. At a limit, the tenant that has the most loses one: see
-/// `Holdings`. A new connection is counted first, and refused only if its own division loses.
+/// `FairnessTree`. A new connection is counted first, and refused only if its own division loses.
 ///
 /// With a limit of 4, let Ada have three connections and Bob one. If Bob opens another, one of
 /// Ada's is closed. If Ada does, it is refused. A *division* is a part of a tenant; see `Tenant`.
@@ -38,13 +38,13 @@ public final class ConnectionTable: Sendable {
         let limit: Int
         var entries: [ObjectIdentifier: Entry] = [:]
         /// Kept only from reaching the limit until half of it is free, since it slows requests.
-        var ranking: Holdings<Entry>?
+        var ranking: FairnessTree<Entry>?
 
         mutating func add(_ entry: Entry) {
             self.entries[ObjectIdentifier(entry)] = entry
             self.ranking?.add(entry, at: entry.path, number: entry.number)
             guard self.entries.count > self.limit, self.ranking == nil else { return }
-            self.ranking = Holdings()
+            self.ranking = FairnessTree()
             for entry in self.entries.values.sorted(by: { $0.number < $1.number }) {
                 self.ranking?.add(entry, at: entry.path, number: entry.number)
             }

@@ -47,7 +47,7 @@ struct DriveClaims {
     /// Aborts the emptiest and oldest upload of the largest division. The fuller half of all
     /// is safe, so that addresses alone can't destroy what somebody has sent.
     ///
-    /// `FileUpload.Plan.divisions` is an upload's path in `Holdings`.
+    /// `FileUpload.Plan.divisions` is an upload's path in `FairnessTree`.
     ///
     /// - Throws: `.limitReached` unless that division has at least two more than the sender's own,
     ///   or the sender's has none and the upload has less than a part.
@@ -66,13 +66,13 @@ struct DriveClaims {
             (0..<depth).map { $0 < divisions.count ? String(divisions[$0]) : "" }[...]
         }
         // The emptiest is added last, so it comes last in its division, and decides its ties.
-        var holdings = Holdings<Int>()
+        var tree = FairnessTree<Int>()
         for (index, upload) in uploads.enumerated().reversed() {
             let isSafe = upload.bytes > uploads[uploads.count / 2].bytes
-            holdings.add(
+            tree.add(
                 isSafe ? nil : index, at: path(upload.plan.divisions), number: UInt64(index))
         }
-        let victims = holdings.victims(for: path(sender)) {
+        let victims = tree.victims(for: path(sender)) {
             uploads[$0].bytes < uploads[$0].plan.partBytes
         }
         guard let emptiest = victims.last else { throw DriveRefusal.limitReached }

@@ -1,7 +1,7 @@
 import Primitives
 import Testing
 
-@Suite struct HoldingsTests {
+@Suite struct FairnessTreeTests {
     private struct Holding {
         let item: Int?
         let path: [String]
@@ -36,46 +36,46 @@ import Testing
         func path() -> [String] {
             (0..<shape.depth).map { _ in "\(Int.random(in: 0..<shape.names, using: &random))" }
         }
-        var (holdings, all, numbers) = (Holdings<Int>(), [Holding](), [[String]: UInt64]())
+        var (tree, all, numbers) = (FairnessTree<Int>(), [Holding](), [[String]: UInt64]())
         for step in 0..<400 {
             let index = Int.random(in: 0..<50, using: &random)
             if index < all.count, let item = all[index].item {
                 let gone = all.remove(at: index)
-                #expect(holdings.remove(item, at: gone.path[...]) == gone.weight)
+                #expect(tree.remove(item, at: gone.path[...]) == gone.weight)
             } else {
                 let new = Holding(
                     item: step % 20 == 0 ? nil : step, path: path(),
                     weight: .random(in: 1...maxWeight, using: &random))
                 let number = UInt64.random(in: 0..<4, using: &random)
-                holdings.add(new.item, at: new.path[...], weight: new.weight, number: number)
+                tree.add(new.item, at: new.path[...], weight: new.weight, number: number)
                 all.append(new)
                 for level in new.path.indices { numbers[Array(new.path[...level])] = number }
             }
-            #expect(holdings.remove(-1, at: path()[...]) == nil)
+            #expect(tree.remove(-1, at: path()[...]) == nil)
             let newcomer = path()
             let expected = [nil, newcomer].map {
                 Self.victims(of: all, numbers: numbers, for: $0, depth: shape.depth)
             }
-            #expect([holdings.victims, holdings.victims(for: newcomer[...])] == expected)
+            #expect([tree.victims, tree.victims(for: newcomer[...])] == expected)
         }
     }
 
     @Test func `more addresses protect nothing, and nobody displaces themselves`() {
-        var holdings = Holdings<Int>()
-        for item in 0..<3 { holdings.add(item, at: ["ada", ""]) }
-        for item in 3..<8 { holdings.add(item, at: ["visitors", "\(min(item, 5))"]) }
-        #expect(holdings.victims == [5, 6, 7])
-        #expect(holdings.victims(for: ["ada", ""]) == [5, 6, 7])
-        #expect(holdings.victims(for: ["visitors", "3"]) == [5, 6, 7])
-        #expect(holdings.victims(for: ["visitors", "5"]) == [])
+        var tree = FairnessTree<Int>()
+        for item in 0..<3 { tree.add(item, at: ["ada", ""]) }
+        for item in 3..<8 { tree.add(item, at: ["visitors", "\(min(item, 5))"]) }
+        #expect(tree.victims == [5, 6, 7])
+        #expect(tree.victims(for: ["ada", ""]) == [5, 6, 7])
+        #expect(tree.victims(for: ["visitors", "3"]) == [5, 6, 7])
+        #expect(tree.victims(for: ["visitors", "5"]) == [])
     }
 
     @Test func `an only item is lost just if it is expendable, and the newcomer has none`() {
-        var holdings = Holdings<Int>()
-        holdings.add(1, at: ["ada"], number: 1)
-        holdings.add(2, at: ["ben"], number: 2)
-        #expect(holdings.victims(for: ["cleo"]) == [])
-        #expect(holdings.victims(for: ["cleo"]) { _ in true } == [1])
-        #expect(holdings.victims(for: ["ben"]) { _ in true } == [])
+        var tree = FairnessTree<Int>()
+        tree.add(1, at: ["ada"], number: 1)
+        tree.add(2, at: ["ben"], number: 2)
+        #expect(tree.victims(for: ["cleo"]) == [])
+        #expect(tree.victims(for: ["cleo"]) { _ in true } == [1])
+        #expect(tree.victims(for: ["ben"]) { _ in true } == [])
     }
 }

@@ -10,8 +10,8 @@
 ///
 /// The result doesn't depend on the order of any dictionary, so commands may use it. A change takes
 /// O(log n) for each name of the path, and `remove` also searches its division, newest item first.
-public struct Holdings<Item: Equatable & Sendable>: Sendable {
-    // Each division is a `Holdings` too. The root has no name.
+public struct FairnessTree<Item: Equatable & Sendable>: Sendable {
+    // Each division is a `FairnessTree` too. The root has no name.
     @usableFromInline var name = ""
     /// The weight and the number of the items, including those of all divisions.
     @usableFromInline var total = (weight: 0, count: 0)
@@ -20,7 +20,7 @@ public struct Holdings<Item: Equatable & Sendable>: Sendable {
     /// The items whose paths end here, and their weights. They lose only if there is no division.
     @usableFromInline var own: (items: [Item], weights: [Int]) = ([], [])
     /// A binary heap of the divisions that hold anything. The first one is the next to lose.
-    @usableFromInline var divisions: [Holdings] = []
+    @usableFromInline var divisions: [FairnessTree] = []
     @usableFromInline var indexes: [String: Int] = [:]
 
     @inlinable public init() {}
