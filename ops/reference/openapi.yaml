@@ -738,7 +738,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [webhooks]
+                required: [webhooks, next_cursor]
                 properties:
                   next_cursor: {type: string, nullable: true}
                   webhooks: {type: array, items: {$ref: "#/components/schemas/Webhook"}}
@@ -1075,7 +1075,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [teams]
+                required: [teams, next_cursor]
                 properties:
                   next_cursor: {type: string, nullable: true}
                   teams: {type: array, items: {$ref: "#/components/schemas/Team"}}
@@ -1420,7 +1420,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [drives]
+                required: [drives, next_cursor]
                 properties:
                   next_cursor: {type: string, nullable: true}
                   drives:
@@ -2116,7 +2116,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [versions]
+                required: [versions, next_cursor]
                 properties:
                   next_cursor: {type: string, nullable: true}
                   versions:
@@ -3220,7 +3220,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [uploads]
+                required: [uploads, next_cursor]
                 properties:
                   next_cursor: {type: string, nullable: true}
                   uploads: {type: array, items: {$ref: "#/components/schemas/Upload"}}
@@ -4317,7 +4317,7 @@ components:
         application/json:
           schema:
             type: object
-            required: [grants]
+            required: [grants, next_cursor]
             properties:
               next_cursor: {type: string, nullable: true}
               grants: {type: array, items: {$ref: "#/components/schemas/Grant"}}

@@ -17,7 +17,7 @@ public struct Release: Sendable, Comparable, CustomStringConvertible {
 
     private init(_ numbers: [UInt16]) { self.numbers = numbers }
 
-    /// Parses a header's value, and ignores a suffix such as `-rc1`. Returns `nil` if it is invalid.
+    /// Parses a header's value, without a suffix such as `-rc1`. Returns `nil` if it is invalid.
     public init?(header: ArraySlice<UInt8>?) {
         guard let header else {
             self = .unnamed

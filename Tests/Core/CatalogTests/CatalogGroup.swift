@@ -177,11 +177,8 @@ extension CatalogGroup {
         try self.store.write(undo, .unlogged)
     }
 
-    /// Gives the first row of a table a shape that no command writes. Returns the row's family.
-    @discardableResult
-    func rewriteRow<Row: WireMessage>(inTable table: UInt8, _ change: (inout Row) -> Void) throws
-        -> Family
-    {
+    /// Gives the first row of a table a shape that no command writes.
+    func rewriteRow<Row: WireMessage>(inTable table: UInt8, _ change: (inout Row) -> Void) throws {
         let family = CatalogFamilies.rows
         let cursor = self.store.snapshot().scan(family, KeyRange(start: [table], end: [table + 1]))
         let pair = unwrap(try cursor.next())
@@ -189,7 +186,19 @@ extension CatalogGroup {
         change(&row)
         batch.put(family, pair.key, row.encoded)
         try self.store.write(batch, .unlogged)
-        return family
+    }
+
+    static let mac = unwrap(ChunkFingerprint(bytes: Array(repeating: 7, count: 32)))
+
+    /// Adds a row to the index of chunks by MAC, which no command writes. Returns its key.
+    @discardableResult
+    func storeMAC(of chunk: ChunkReference, in slot: Slot) throws -> [UInt8] {
+        let key =
+            [0x57] + withUnsafeBytes(of: slot.rawValue.bigEndian) { Array($0) } + Self.mac.bytes
+        var batch = WriteBatch()
+        batch.put(CatalogFamilies.rows, key, chunk.encoded)
+        try self.store.write(batch, .unlogged)
+        return key
     }
 
     /// Releases claims as an edge does: one command finds them, and the next one names them.

@@ -134,7 +134,7 @@ struct RandomOperations {
         for place in 0..<UInt16(self.number(0...3)) {
             let number = UInt64.random(in: Self.chunkNumbers, using: &self.random)
             chunks.append(chunk(number, length: self.once(in: 40) ? 50 : 100))
-            if self.once(in: 4) { deduplication.shared.append(place) }
+            if self.number(0...3) == 0 { deduplication.shared.append(place) }
         }
         // Simulate unavailable homes, which leaves the chunks for the leader to place.
         let isAtHome = (chunks.first?.name.low ?? 1) % 3 != 0

@@ -12,8 +12,6 @@ import os
 import signal
 import struct
 
-import pytest
-
 from files.test_content_search import pdf
 from support.cluster import WEAK_HASHES, Cluster, wait_for
 from support.recordings import STORED, confirm_upgrade, pack, program_release, unpacked
@@ -178,8 +176,7 @@ def check_marks(ada, ben, files):
 def test_old_files_are_checked_indexed_and_counted(tmp_path, monkeypatch):
     monkeypatch.delenv(WEAK_HASHES, raising=False)
     if os.environ.get("REWRITE") == "1" and program_release() == "0.2.0":
-        record(tmp_path)
-        pytest.skip("recorded")
+        return record(tmp_path)
     with unpacked(ARCHIVE, tmp_path) as expected, Cluster(tmp_path / "cluster", nodes=1) as cluster:
         ada, ben = (cluster.sign_in(*user) for user in expected["passwords"].items())
         check_stands_in_for_nothing(ada, expected["private"], expected["current"], "A", "B", "C")

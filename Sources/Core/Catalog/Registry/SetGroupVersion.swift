@@ -18,7 +18,9 @@ import Wire
     }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
-        try entry.raiseClusterVersion(to: self.version)
+        if try self.version > entry.view.clusterVersion() {
+            entry.put(Tables.groupVersion.key, self.version)
+        }
         return .groupVersionSet
     }
 }
@@ -29,12 +31,5 @@ extension CatalogView {
         // A data group has no row for release 0.3.0's version, and runs no command below that.
         if let version = try self.get(Tables.groupVersion.key) { return version }
         return try VersionTable.stored(in: self)?.current ?? .release03
-    }
-}
-
-extension OpenEntry {
-    func raiseClusterVersion(to version: ClusterVersion) throws(StoreError) {
-        guard try version > self.view.clusterVersion() else { return }
-        self.put(Tables.groupVersion.key, version)
     }
 }

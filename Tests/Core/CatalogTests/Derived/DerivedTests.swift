@@ -21,6 +21,9 @@ import Wire
         try tests.cover()
         let attempt = WorkAttempt(try tests.world.tasks()[0], .blocked, awaits: .heif)
         try tests.report(.blocked, awaits: .heif)
+        try tests.world.group.rewriteRow(inTable: 0x49) { (drive: inout Drive) in
+            drive.derived.typeCounts = nil
+        }
         let usage = unwrap(try tests.world.query(DriveQuery(ada.drive, for: ada)).found)
         let store = StoreThumbnail(
             nil, details: MediaDetails(hasLocation: true, pairID: 7), of: ManifestID(rawValue: 9),
@@ -51,16 +54,16 @@ import Wire
     }
 
     @Test(arguments: [false, true])
-    func `a new drive needs no command once the upgrade is confirmed`(isConfirmed: Bool) throws {
-        let coverage = Coverage(revision: 1, indexesText: true, checksHashes: isConfirmed)
-        if isConfirmed {
+    func `a new drive needs no command once its group has the coverage`(isCovered: Bool) throws {
+        let coverage = Coverage(revision: 1, indexesText: true, checksHashes: isCovered)
+        if isCovered {
             try self.world.group.apply(operation: AnyCommand(CoverNewDrives(with: coverage)))
         }
         let name = user("more")
         try self.world.group.own([name.slot])
         _ = try DriveWorld(self.world.group, owner: name)
         let due = try CoverDrive.due(for: coverage, after: nil, in: self.world.group.view).commands
-        expectEqual(due.contains { $0.drive == name.drive }, !isConfirmed)
+        expectEqual(due.contains { $0.drive == name.drive }, !isCovered)
     }
 
     private func report(
@@ -109,11 +112,9 @@ import Wire
     }
 
     @Test(arguments: ["a.mbox", "a.mht", "a.epub"])
-    func `a format that the last release ignores waits for the next revision`(name: String) throws {
+    func `mailboxes, web archives and books are indexed`(name: String) throws {
         try self.cover()
         let file = try self.put(name)
-        try expectEqual(self.world.tasks(.text).count, 0)
-        try self.cover(2)
         try expectEqual(self.world.tasks(.text).map(\.item), [file])
     }
 

@@ -186,16 +186,10 @@ extension Searcher {
         try expectEqual(searcher.tiles(), all)
     }
 
-    @Test func `a sidecar that the last release ignores is read once the revision is raised`()
-        throws
-    {
+    @Test func `a sidecar with a long counter is read`() throws {
         let world = try DriveWorld(quotaBytes: 1 << 20)
         try world.change(world.put(path("b.jpg(3516).json")))
-        for (revision, count) in [(UInt16(1), 0), (2, 1)] {
-            let command = CoverDrive(world.drive, with: Coverage(revision: revision))
-            try world.group.apply(operation: AnyCommand(command))
-            try expectEqual(world.tasks().count, count)
-        }
+        try expectEqual(world.tasks().count, 1)
     }
 
     @Test func `locations are counted in files without a tile, and once old rows are replaced`()

@@ -60,6 +60,7 @@ import Wire
         for round in 0..<8 as Range<UInt64> where moved != kinds {
             _ = try groups.work(200, at: groups.source, watching: SlotMoveGroups.slots)
             try groups.leaveWork(chunk: 1_000 + round * 2)
+            try groups.source.storeMAC(of: chunk(1), in: SlotMoveGroups.slots.first)
             try groups.prepare(SlotMoveGroups.slots)
             _ = try groups.copy(SlotMoveGroups.slots, limitBytes: 4_000, work: 0)
             try expectEqual(

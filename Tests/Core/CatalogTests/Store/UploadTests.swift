@@ -394,19 +394,12 @@ import Wire
     @Test func `a stored MAC leaves the index when its chunk is marked`() throws {
         let group = try CatalogGroup.withBucket()
         try group.send(put("a", chunks: [chunk(1)]))
-        let mac = unwrap(ChunkFingerprint(bytes: Array(repeating: 7, count: 32)))
-        let family = try group.rewriteRow(inTable: 0x43) { (row: inout ChunkRow) in
-            row.mac = mac
-        }
-        let slot = withUnsafeBytes(of: photos.slot.rawValue.bigEndian) { Array($0) }
-        let indexKey = [0x57] + slot + mac.bytes
-        var batch = WriteBatch()
-        batch.put(family, indexKey, chunk(1).encoded)
-        try group.store.write(batch, .unlogged)
+        try group.rewriteRow(inTable: 0x43) { (row: inout ChunkRow) in row.mac = CatalogGroup.mac }
+        let indexKey = try group.storeMAC(of: chunk(1), in: photos.slot)
         try group.send(delete("a"))
         try group.sweep()
         try expectEqual(group.verdicts(of: MarkChunksForDeletion(chunks: [chunkKey(1)])), [.done])
-        try expectNil(group.store.snapshot().get(family, indexKey))
+        try expectNil(group.store.snapshot().get(CatalogFamilies.rows, indexKey))
     }
 
     @Test func `after a snapshot is restored, an earlier ID names no new upload or manifest`()

@@ -55,7 +55,7 @@ import Wire
             entry.put(Tables.backupHold.key, hold)
         }
         try entry.chunks.enforce(self.holderRule)
-        try entry.raiseClusterVersion(to: self.version)
+        _ = try SetGroupVersion(to: self.version).apply(to: entry)
         try IndexBuild.adopt(from: self.indexBuild, in: entry)
         if let source = self.clock {
             var clock = entry.clock
