@@ -291,6 +291,7 @@ import Wire
         let endpoint = try #require(branch.cache.process?.origin.endpoint)
         var headers = HeaderBlock()
         if let token { try headers.add("Authorization", "Bearer \(token)") }
+        if target.hasPrefix("/f/") { try headers.add(CacheHeader.credential, "signedURL") }
         let request = try OutgoingRequest(method, target: target, host: "edge", headers: headers)
         let response = await branch.testbed.cluster.run(on: machine) { () -> APIResponse? in
             let loop = machine.environment.simulatedLoops[0]
