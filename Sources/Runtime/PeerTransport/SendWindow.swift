@@ -12,8 +12,7 @@ import Primitives
 /// 400 ms. The line thus delivers 250 KB/s, and the window becomes 62 KB. On a fast line the same
 /// rule gives megabytes within a few round trips.
 ///
-/// Probes and echoes are pings with a tag, which release 0.2.0 ignores. So a client begins with a
-/// probe, and either side has a window only once it has seen a tagged ping.
+/// Probes and echoes are pings with a tag. A client begins with a probe, to learn the round trip.
 struct SendWindow {
     /// The tags of pings, whose `call` field is the number of bytes sent before the probe. The raw
     /// values are on the wire and must never change.
@@ -43,7 +42,6 @@ struct SendWindow {
 
     /// The estimated round trip of the idle line.
     private(set) var roundTrip: Duration?
-    private var isEnforced = false
     private var sizeBytes = Self.initialBytes
     /// The bytes that were sent, and those of them that a probe has followed.
     private var sentBytes = 0
@@ -62,24 +60,19 @@ struct SendWindow {
     var hasPings: Bool { self.owesProbe || self.owedEcho != nil }
 
     /// The largest part to send at once. Each window has several, so that the line never idles.
-    var partBytes: Int {
-        self.isEnforced ? min(self.sizeBytes / 4, PeerLimits.largePartBytes) : .max
-    }
+    var partBytes: Int { min(self.sizeBytes / 4, PeerLimits.largePartBytes) }
 
     /// Returns whether more may be sent after `queuedBytes`. Without a probe on its way, nothing
     /// would reopen the window.
     func isOpen(after queuedBytes: Int = 0) -> Bool {
         let inFlight = self.probes.isEmpty ? 0 : self.sentBytes - self.confirmed.offset
-        return !self.isEnforced || inFlight + queuedBytes < self.sizeBytes
+        return inFlight + queuedBytes < self.sizeBytes
     }
 
     /// Starts a connection. One that opens beside a transfer would take its queue for distance, so
     /// it inherits the `roundTrip` of earlier connections.
     mutating func begin(roundTrip: Duration?, isClient: Bool) {
         (self.roundTrip, self.owesProbe) = (roundTrip, isClient)
-        // That peer has echoed before. Without a window, a whole chunk could leave before it does
-        // again.
-        self.isEnforced = roundTrip != nil
     }
 
     mutating func restartIfIdle(at now: Instant) {
@@ -104,10 +97,10 @@ struct SendWindow {
 
     /// Handles a tagged ping, and returns how many more bytes are known to have arrived.
     mutating func receive(_ ping: Ping, offset: UInt64, at now: Instant) -> Int {
-        let isFirst = !exchange(&self.isEnforced, with: true)
         guard ping == .echo else {
             // A server measures its own round trip before it has anything to send.
-            (self.owedEcho, self.owesProbe) = (offset, self.owesProbe || isFirst)
+            if self.roundTrip == nil, self.probes.isEmpty { self.owesProbe = true }
+            self.owedEcho = offset
             return 0
         }
         guard let probe = self.probes.last(where: { $0.offset <= offset }) else { return 0 }

@@ -134,7 +134,7 @@ import Testing
 
     @Test func `a request that arrives after its deadline is never run`() throws {
         let world = try PeerWorld()
-        world.simulator.network.conditions.bytesPerSecond = 500_000
+        world.simulator.network.conditions.bytesPerSecond = 32_000
         let runs = Mutex(0)
         let asker = world.start(1)
         world.start(
@@ -147,7 +147,7 @@ import Testing
             // Half a second's worth of bytes in two parts, sent eagerly without a round trip. The
             // cancel frame is queued after them.
             let result = await asker.result(
-                2, PeerRequest(kind: 1, head: [], body: [patterned(250_000)]),
+                2, PeerRequest(kind: 1, head: [], body: [patterned(16_000)]),
                 within: .milliseconds(120), on: loop)
             guard case .failure(.deadlineExceeded) = result else {
                 Issue.record("\(result)")
