@@ -6,7 +6,7 @@ import SyncPlan
 
 /// Syncs a folder from opening its state until the first error. It is the shell of a `RunCore`.
 final class AgentRun {
-    /// The minimum time between two deliveries of folder events.
+    /// The minimum time between two batches of folder events.
     private static let eventInterval = Duration.milliseconds(5)
 
     private let setup: SyncContext

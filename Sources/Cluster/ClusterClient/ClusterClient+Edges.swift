@@ -34,12 +34,12 @@ extension ClusterClient {
             .filter { $0 == self.node || self.isLive($0) && !down.contains($0) }
     }
 
-    /// Sends a message to all other edges. Delivery is not guaranteed.
+    /// Sends a message to all other edges. It may be lost.
     package func broadcastToEdges(_ message: [UInt8], kind: EdgeMessageKind) {
         for edge in self.otherEdges { self.sendToEdge(edge, message, kind: kind) }
     }
 
-    /// Sends a message to one edge. Delivery is not guaranteed.
+    /// Sends a message to one edge. It may be lost.
     package func sendToEdge(_ edge: NodeID, _ message: [UInt8], kind: EdgeMessageKind) {
         self.peers.send(edge, kind: kind.rawValue, message)
     }

@@ -98,7 +98,7 @@ extension ClusterClient {
     ) async throws(ClusterError) -> Call.Answer? {
         var (attempts, timeouts, isInDoubt) = (0, 0, false)
         var (resend, silent) = (Resend?.none, Set<NodeID>())
-        defer { if let resend { resend.queue.leave(resend.ticket) } }
+        defer { if let resend { resend.queue.leave(resend.position) } }
         while true {
             if !silent.isEmpty { try await self.checkResend(to: group, silent, resend, deadline) }
             let call: Call
@@ -235,7 +235,7 @@ extension ClusterClient {
     private struct Resend {
         let lostLeader: NodeID
         let queue: ResendQueue
-        let ticket: LogIndex
+        let position: LogIndex
     }
 
     /// How often a command that waits to be resent checks its deadline and the circuit breaker.
@@ -251,17 +251,17 @@ extension ClusterClient {
             state.resends[group] = queue
             return queue
         }
-        let ticket = queue.join()
+        let position = queue.join()
         while true {
             let span = min(Self.resendCheckPeriod, deadline - self.environment.now)
-            if await queue.wait(for: ticket, atMost: span, on: self.loop) { break }
+            if await queue.wait(for: position, atMost: span, on: self.loop) { break }
             do throws(ClusterError) { try await self.backOff(from: group, before: deadline) } catch
             {
-                queue.leave(ticket)
+                queue.leave(position)
                 throw error
             }
         }
-        return Resend(lostLeader: lostLeader, queue: queue, ticket: ticket)
+        return Resend(lostLeader: lostLeader, queue: queue, position: position)
     }
 
     private func answered(_ kind: UInt16, by route: GroupRoutes.Route, for group: GroupID) {
@@ -424,11 +424,11 @@ extension ClusterClient {
             return budget
         }
         let last = self.lastStart(before: deadline)
-        guard let ticket = await budget.take(1, for: context, on: self.loop, by: last) else {
+        guard let permit = await budget.take(1, for: context, on: self.loop, by: last) else {
             throw self.refusal(of: kind, by: group)
         }
         var (rows, doublings) = (0, 0)
-        defer { budget.release(ticket, charging: rows) }
+        defer { budget.release(permit, charging: rows) }
         repeat {
             let began = self.loop.now
             do throws(ClusterError) {

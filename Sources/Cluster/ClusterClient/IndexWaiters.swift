@@ -8,7 +8,7 @@ package final class IndexWaiters: Sendable {
     package static let maxWaiters = 4_096
 
     private struct Waiter: Sendable {
-        let ticket: UInt64
+        let waiterID: UInt64
         let index: LogIndex
         let answer: UnsafeContinuation<Bool, Never>
     }
@@ -16,7 +16,7 @@ package final class IndexWaiters: Sendable {
     private struct State: Sendable {
         var reached: LogIndex?
         var waiting: [Waiter] = []
-        var lastTicket: UInt64 = 0
+        var lastWaiterID: UInt64 = 0
     }
 
     private let state = Mutex(State())
@@ -44,25 +44,25 @@ package final class IndexWaiters: Sendable {
         for index: LogIndex, atMost span: Duration, on loop: any EventLoop
     ) async -> Bool {
         if let reached = self.reached, reached >= index { return true }
-        let ticket = self.state.withLock { state in
-            state.lastTicket += 1
-            return state.lastTicket
+        let waiterID = self.state.withLock { state in
+            state.lastWaiterID += 1
+            return state.lastWaiterID
         }
         let deadline = loop.now + span
         let timer = loop.spawn {
             do { try await loop.sleep(for: span) } catch { return }
-            self.giveUp(ticket)
+            self.giveUp(waiterID)
         }
         defer { timer.cancel() }
         return await withTaskCancellationHandler {
             await withUnsafeContinuation { answer in
-                let waiter = Waiter(ticket: ticket, index: index, answer: answer)
+                let waiter = Waiter(waiterID: waiterID, index: index, answer: answer)
                 if let known = self.begin(waiter) { answer.resume(returning: known) }
                 // `onCancel` or the timer may have run before the waiter existed.
-                if Task.isCancelled || loop.now >= deadline { self.giveUp(ticket) }
+                if Task.isCancelled || loop.now >= deadline { self.giveUp(waiterID) }
             }
         } onCancel: {
-            self.giveUp(ticket)
+            self.giveUp(waiterID)
         }
     }
 
@@ -76,9 +76,9 @@ package final class IndexWaiters: Sendable {
         }
     }
 
-    private func giveUp(_ ticket: UInt64) {
+    private func giveUp(_ waiterID: UInt64) {
         let waiter = self.state.withLock { state -> Waiter? in
-            guard let place = state.waiting.firstIndex(where: { $0.ticket == ticket }) else {
+            guard let place = state.waiting.firstIndex(where: { $0.waiterID == waiterID }) else {
                 return nil
             }
             return state.waiting.remove(at: place)

@@ -64,7 +64,7 @@ import Wire
     /// What a `send` sends.
     @Limit(RelayMessage.maxBatchCount) package let messages: [RelayMessage]
     /// The random number by which the edge names the member. It never reaches a client.
-    package let ticket: UInt64
+    package let token: UInt64
     package let file: DriveItem
     package let group: GroupID
 }

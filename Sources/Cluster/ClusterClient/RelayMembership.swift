@@ -20,13 +20,13 @@ package struct RelayMembership: Sendable {
     package init(
         of member: RelayMember, in file: DriveItem, _ cluster: ClusterClient, deadline: Instant
     ) async throws {
-        let ticket = cluster.environment.randomNumber()
+        let token = cluster.environment.randomNumber()
         var call = RelayCall(
-            .join(member), messages: [], ticket: ticket, file: file, group: .system)
+            .join(member), messages: [], token: token, file: file, group: .system)
         let answer: RelayAnswer = try await cluster.callOwner(
             of: file.drive.slot, deadline: deadline
         ) { group, _ -> RelayCall in
-            call = RelayCall(.join(member), messages: [], ticket: ticket, file: file, group: group)
+            call = RelayCall(.join(member), messages: [], token: token, file: file, group: group)
             return call
         }
         guard answer.id != nil else {
@@ -71,7 +71,7 @@ package struct RelayMembership: Sendable {
         _ action: RelayAction, _ messages: [RelayMessage] = [], waiting hold: Duration = .zero
     ) async throws(ClusterError) -> RelayAnswer {
         let call = RelayCall(
-            action, messages: messages, ticket: self.join.ticket, file: self.join.file,
+            action, messages: messages, token: self.join.token, file: self.join.file,
             group: self.join.group)
         let deadline = self.cluster.environment.now + hold + self.cluster.settings.attemptTimeout
         let answer: RelayAnswer

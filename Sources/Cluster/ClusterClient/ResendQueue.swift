@@ -6,34 +6,34 @@ import Synchronization
 /// them crashes the next leader too, the others are not lost with it.
 final class ResendQueue: Sendable {
     private struct Line: Sendable {
-        var tickets: [LogIndex] = []
+        var positions: [LogIndex] = []
         var last = LogIndex.zero
     }
 
     private let line = Mutex(Line())
-    /// Reaches a ticket once all earlier ones have left.
+    /// Reaches a position once all earlier ones have left.
     private let turns = IndexWaiters()
 
-    /// Returns a ticket, which must be passed to `leave`.
+    /// Returns a position, which must be passed to `leave`.
     func join() -> LogIndex {
-        let (ticket, first) = self.line.withLock { line in
+        let (position, first) = self.line.withLock { line in
             line.last = line.last.next
-            line.tickets.append(line.last)
-            return (line.last, line.tickets[0])
+            line.positions.append(line.last)
+            return (line.last, line.positions[0])
         }
         self.turns.reached(first)
-        return ticket
+        return position
     }
 
-    /// Waits until a ticket is the first. Returns `false` on timeout or cancellation.
-    func wait(for ticket: LogIndex, atMost span: Duration, on loop: any EventLoop) async -> Bool {
-        await self.turns.wait(for: ticket, atMost: span, on: loop)
+    /// Waits until a position is the first. Returns `false` on timeout or cancellation.
+    func wait(for position: LogIndex, atMost span: Duration, on loop: any EventLoop) async -> Bool {
+        await self.turns.wait(for: position, atMost: span, on: loop)
     }
 
-    func leave(_ ticket: LogIndex) {
+    func leave(_ position: LogIndex) {
         let first = self.line.withLock { line in
-            line.tickets.removeAll { $0 == ticket }
-            return line.tickets.first
+            line.positions.removeAll { $0 == position }
+            return line.positions.first
         }
         if let first { self.turns.reached(first) }
     }

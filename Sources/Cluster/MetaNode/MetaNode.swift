@@ -97,9 +97,9 @@ package actor MetaNode {
         case propose([Evaluator.Proposal])
         case evaluated(GroupID, Evaluator.Outcome)
         case read(
-            GroupID, ticket: UInt64, follower: NodeID?,
+            GroupID, requestID: UInt64, follower: NodeID?,
             UnsafeContinuation<Result<LogIndex, GroupRefusal>, Never>)
-        case giveUp(GroupID, ticket: UInt64)
+        case giveUp(GroupID, requestID: UInt64)
         case written([(group: GroupID, token: WriteToken, messages: [Outgoing])])
         case applied(GroupID, AppliedRun)
         case loaded(GroupID, LoadedEntries)
@@ -113,7 +113,7 @@ package actor MetaNode {
     private struct Inbox: Sendable {
         var work: [Work] = []
         var isTurnPlanned = false
-        var nextTicket: UInt64 = 1
+        var nextRequestID: UInt64 = 1
     }
 
     /// Adds work to the inbox, and schedules a turn if none is scheduled.
@@ -131,10 +131,10 @@ package actor MetaNode {
         self.loop.spawn { await work(self) }
     }
 
-    nonisolated func makeTicket() -> UInt64 {
+    nonisolated func makeRequestID() -> UInt64 {
         self.inbox.withLock { inbox in
-            defer { inbox.nextTicket += 1 }
-            return inbox.nextTicket
+            defer { inbox.nextRequestID += 1 }
+            return inbox.nextRequestID
         }
     }
 
@@ -285,7 +285,7 @@ package actor MetaNode {
                 driver.evaluator.received(proposal)
             }
         case .evaluated(let group, let outcome): self.groups[group]?.evaluator.evaluated(outcome)
-        case .read(let group, let ticket, let follower, let answer):
+        case .read(let group, let requestID, let follower, let answer):
             guard let driver = self.groups[group] else {
                 return answer.resume(returning: .failure(.noSuchGroup))
             }
@@ -293,11 +293,11 @@ package actor MetaNode {
                 return answer.resume(returning: .failure(.notLeader(hint: nil)))
             }
             driver.waiters.asked(
-                ReadWaiter(ticket: ticket, isAppliedFirst: follower == nil, answer: answer))
-            self.step(group, .readIndex(ticket: ticket, follower: follower))
-        case .giveUp(let group, let ticket):
-            self.groups[group]?.evaluator.giveUp(ticket)
-            self.groups[group]?.waiters.giveUp(ticket)
+                ReadWaiter(requestID: requestID, isAppliedFirst: follower == nil, answer: answer))
+            self.step(group, .readIndex(requestID: requestID, follower: follower))
+        case .giveUp(let group, let requestID):
+            self.groups[group]?.evaluator.giveUp(requestID)
+            self.groups[group]?.waiters.giveUp(requestID)
         case .written(let done):
             self.logQueue.writeEnded(at: self.environment.now)
             for (group, token, messages) in done {

@@ -113,7 +113,7 @@ public struct ProposalResult: Hashable, Sendable {
         case refused(RaftRefusal)
     }
 
-    public let ticket: UInt64
+    public let requestID: UInt64
     public let outcome: Outcome
 }
 
@@ -126,7 +126,7 @@ public struct ReadIndexResult: Hashable, Sendable {
         case refused(RaftRefusal)
     }
 
-    public let ticket: UInt64
+    public let requestID: UInt64
     public let outcome: Outcome
 }
 

@@ -53,7 +53,7 @@ struct WaitingReads: Sendable {
     struct Round: Sendable {
         let position: UInt64
         let index: LogIndex
-        let tickets: [UInt64]
+        let requestIDs: [UInt64]
     }
 
     /// Reads that arrived after the last round started, or before the term's first entry was
@@ -70,6 +70,6 @@ struct WaitingReads: Sendable {
     var fastest: [NodeID] = []
 
     var waiting: Int {
-        self.rounds.reduce(self.queued.count) { $0 + $1.tickets.count }
+        self.rounds.reduce(self.queued.count) { $0 + $1.requestIDs.count }
     }
 }

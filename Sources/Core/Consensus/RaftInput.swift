@@ -16,10 +16,10 @@ public enum RaftInput: Sendable {
     /// A message from another replica of the group. The transport has authenticated the sender.
     case message(RaftMessage)
     /// Appends one entry per payload, in order. The result appears in `Effects.proposals`.
-    case propose(payloads: [[UInt8]], ticket: UInt64)
+    case propose(payloads: [[UInt8]], requestID: UInt64)
     /// Requests the index that must be applied before a linearizable read. The result
     /// appears in `Effects.reads`. If the read will run on a follower, that is flushed.
-    case readIndex(ticket: UInt64, follower: NodeID? = nil)
+    case readIndex(requestID: UInt64, follower: NodeID? = nil)
     /// Reports that a commit takes several times as long as usual. The leader stops relying on its
     /// fast followers.
     case commitOverdue
@@ -45,7 +45,7 @@ public enum RaftInput: Sendable {
     /// Changes the membership. This takes one entry, or two if the voters change; the leader at the
     /// time appends the second automatically. The position of the first appears in
     /// `Effects.proposals`.
-    case changeConfiguration(voters: [NodeID], learners: [NodeID], ticket: UInt64)
+    case changeConfiguration(voters: [NodeID], learners: [NodeID], requestID: UInt64)
     /// Transfers leadership to a voter once it agrees. Ignored if this replica is not the leader,
     /// the node is not among the new voters, or a transfer is in progress. Aborted if the target
     /// declines, or after an election timeout.

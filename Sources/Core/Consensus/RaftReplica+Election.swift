@@ -187,8 +187,8 @@ extension RaftReplica {
     private mutating func endLeadership() {
         let reads = self.leadership.reads
         self.leadership = LeaderState()
-        for ticket in reads.rounds.flatMap(\.tickets) + reads.queued {
-            self.complete(read: ticket, .refused(.notLeader(hint: self.leader)))
+        for requestID in reads.rounds.flatMap(\.requestIDs) + reads.queued {
+            self.complete(read: requestID, .refused(.notLeader(hint: self.leader)))
         }
     }
 

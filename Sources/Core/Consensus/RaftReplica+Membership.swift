@@ -50,14 +50,15 @@ extension RaftReplica {
     var isLeavingJoint: Bool { self.members.isJoint && !self.log.configurations.isEmpty }
 
     mutating func changeConfiguration(
-        toVoters voters: [NodeID], learners: [NodeID], ticket: UInt64
+        toVoters voters: [NodeID], learners: [NodeID], requestID: UInt64
     ) {
         guard self.role == .leader else {
-            self.complete(proposal: ticket, .refused(.notLeader(hint: self.leader)))
+            self.complete(proposal: requestID, .refused(.notLeader(hint: self.leader)))
             return
         }
         if let transferTarget = self.leadership.transferTarget {
-            self.complete(proposal: ticket, .refused(.transferringLeadership(to: transferTarget)))
+            self.complete(
+                proposal: requestID, .refused(.transferringLeadership(to: transferTarget)))
             return
         }
         // Rule 1. `log.configurations` lists only unapplied configurations, and `firstIndex` is the
@@ -65,16 +66,16 @@ extension RaftReplica {
         guard !self.members.isJoint, self.log.configurations.isEmpty,
             self.applied >= self.leadership.firstIndex
         else {
-            self.complete(proposal: ticket, .refused(.changing))
+            self.complete(proposal: requestID, .refused(.changing))
             return
         }
         let next = self.members.step(toVoters: voters, learners: learners)
         guard next.isWellFormed else {
-            self.complete(proposal: ticket, .refused(.malformedConfiguration))
+            self.complete(proposal: requestID, .refused(.malformedConfiguration))
             return
         }
         self.complete(
-            proposal: ticket, .appended(term: self.term, first: self.log.last.index.next))
+            proposal: requestID, .appended(term: self.term, first: self.log.last.index.next))
         self.append(next)
     }
 

@@ -11,18 +11,18 @@ import Primitives
 /// The first round after a periodic heartbeat asks all peers, and later ones only the quorum that
 /// responded first. If one of those falls silent, the next periodic heartbeat asks the others.
 extension RaftReplica {
-    mutating func requestRead(ticket: UInt64, on follower: NodeID?) {
+    mutating func requestRead(requestID: UInt64, on follower: NodeID?) {
         guard self.role == .leader else {
-            self.complete(read: ticket, .refused(.notLeader(hint: self.leader)))
+            self.complete(read: requestID, .refused(.notLeader(hint: self.leader)))
             return
         }
         guard self.leadership.reads.waiting < self.settings.maxWaitingReads,
             !RarePath.readOverloaded.isForced
         else {
-            self.complete(read: ticket, .refused(.overloaded))
+            self.complete(read: requestID, .refused(.overloaded))
             return
         }
-        self.leadership.reads.queued.append(ticket)
+        self.leadership.reads.queued.append(requestID)
         if let follower, !PlantedBug.readWithoutFlush.isPlanted {
             self.leadership.reads.followers.append(follower)
         }
@@ -38,7 +38,7 @@ extension RaftReplica {
         self.leadership.reads.position += 1
         let round = WaitingReads.Round(
             position: self.leadership.reads.position, index: self.commit,
-            tickets: self.leadership.reads.queued)
+            requestIDs: self.leadership.reads.queued)
         self.leadership.reads.rounds.append(round)
         self.leadership.reads.queued.removeAll()
         for peer in exchange(&self.leadership.reads.followers, with: []) {
@@ -71,7 +71,9 @@ extension RaftReplica {
             $0.position <= confirmed || PlantedBug.readWithoutQuorum.isPlanted
         }
         for round in done {
-            for ticket in round.tickets { self.complete(read: ticket, .ready(round.index)) }
+            for requestID in round.requestIDs {
+                self.complete(read: requestID, .ready(round.index))
+            }
         }
         guard let last = done.last else { return }
         self.leadership.reads.rounds.removeFirst(done.count)

@@ -7,13 +7,13 @@ private let maxProbeBytes = 16 << 10
 extension RaftReplica {
     // MARK: Leader
 
-    mutating func propose(_ payloads: [[UInt8]], ticket: UInt64) {
+    mutating func propose(_ payloads: [[UInt8]], requestID: UInt64) {
         if let refusal = self.refusal(of: payloads) {
-            self.complete(proposal: ticket, .refused(refusal))
+            self.complete(proposal: requestID, .refused(refusal))
             return
         }
         self.complete(
-            proposal: ticket, .appended(term: self.term, first: self.log.last.index.next))
+            proposal: requestID, .appended(term: self.term, first: self.log.last.index.next))
         for payload in payloads {
             self.leadership.batch.sizeBytes += payload.count
             self.log.append([

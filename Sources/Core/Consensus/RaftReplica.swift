@@ -19,7 +19,7 @@ import Primitives
 /// **Handling `Effects`**, in the order of the fields:
 ///
 /// 1. Send `heartbeats` and `messages` immediately. They may be lost, duplicated or reordered,
-///    though in-order delivery is more efficient.
+///    though keeping their order is more efficient.
 /// 2. Queue `write`. A group's writes must become durable in token order. Many writes, even of
 ///    different groups, may share one sync. An empty write still waits for earlier ones.
 /// 3. Once a write is durable, send its messages and step `.persisted(token)`. The last token of a
@@ -134,15 +134,16 @@ public struct RaftReplica: Sendable {
         case .candidacy(let candidacy): self.setCandidacy(candidacy)
         case .diskHung: self.stepDownIfOutpaced()
         case .message(let message): self.receive(message)
-        case .propose(let payloads, let ticket): self.propose(payloads, ticket: ticket)
-        case .readIndex(let ticket, let follower): self.requestRead(ticket: ticket, on: follower)
+        case .propose(let payloads, let requestID): self.propose(payloads, requestID: requestID)
+        case .readIndex(let requestID, let follower):
+            self.requestRead(requestID: requestID, on: follower)
         case .commitOverdue: self.forgetFastFollowers()
         case .persisted(let token): self.persisted(token)
         case .applied(let index): self.applied(through: index)
         case .loaded(let response): self.loaded(response)
         case .truncated(let anchor): self.truncated(through: anchor)
-        case .changeConfiguration(let voters, let learners, let ticket):
-            self.changeConfiguration(toVoters: voters, learners: learners, ticket: ticket)
+        case .changeConfiguration(let voters, let learners, let requestID):
+            self.changeConfiguration(toVoters: voters, learners: learners, requestID: requestID)
         case .forgetLeader(let node): self.forgetLeader(node)
         case .unreachable(let node): self.peerUnreachable(node)
         case .transferLeadership(let node): self.transferLeadership(to: node)
@@ -267,12 +268,12 @@ public struct RaftReplica: Sendable {
         self.pendingAfterPersist.append(Outgoing(to: peer, message: self.message(body)))
     }
 
-    mutating func complete(proposal ticket: UInt64, _ outcome: ProposalResult.Outcome) {
-        self.pending.proposals.append(ProposalResult(ticket: ticket, outcome: outcome))
+    mutating func complete(proposal requestID: UInt64, _ outcome: ProposalResult.Outcome) {
+        self.pending.proposals.append(ProposalResult(requestID: requestID, outcome: outcome))
     }
 
-    mutating func complete(read ticket: UInt64, _ outcome: ReadIndexResult.Outcome) {
-        self.pending.reads.append(ReadIndexResult(ticket: ticket, outcome: outcome))
+    mutating func complete(read requestID: UInt64, _ outcome: ReadIndexResult.Outcome) {
+        self.pending.reads.append(ReadIndexResult(requestID: requestID, outcome: outcome))
     }
 
     mutating func load(_ request: LoadRequest) { self.pending.loads.append(request) }

@@ -322,7 +322,7 @@ final class CacheResponder: HTTPResponder {
     }
 
     private func present(
-        _ exchange: APIExchange, _ transport: HTTPExchange, turn: FairBudget.Ticket? = nil,
+        _ exchange: APIExchange, _ transport: HTTPExchange, turn: FairBudget.Permit? = nil,
         timeout: Duration
     ) async throws -> LeaseClient.Answer {
         let (loop, began, isRead) = (exchange.loop, exchange.loop.now, exchange.head.method == .get)

@@ -60,24 +60,24 @@ import Synchronization
     ///   can't be passed on.
     func present(
         _ received: HTTPRequest, _ requestClass: RequestClass, body: RequestBody = .none,
-        turn: FairBudget.Ticket? = nil, on loop: any EventLoop, deadline: Instant,
+        turn: FairBudget.Permit? = nil, on loop: any EventLoop, deadline: Instant,
         isAbandoned: @escaping () -> Bool = { false }
     ) async throws -> Answer {
         guard !self.follower.isCutOff else { throw Refusal.cutOff("no edge is reachable") }
         let head = received.head
         let label = head.method == .get ? Self.label(of: head) : nil
         let key = head.method == .get ? requestClass.reuseKey : nil
-        var ticket = turn
+        var permit = turn
         if turn == nil, head.isShortRead(requestClass) {
-            ticket = try await self.awaitTurn(on: loop, by: deadline)
+            permit = try await self.awaitTurn(on: loop, by: deadline)
         }
-        // A response that is passed on lasts as long as its client likes, so it holds no ticket.
-        defer { if let ticket { self.origin.missQueue.release(ticket) } }
-        let isFirst = ticket != nil && label.map(self.beginArrival) == true
+        // A response that is passed on lasts as long as its client likes, so it holds no permit.
+        defer { if let permit { self.origin.missQueue.release(permit) } }
+        let isFirst = permit != nil && label.map(self.beginArrival) == true
         defer { if isFirst, let label { self.endArrival(of: label) } }
         // With "*" the edge sends no content, and with a chunk's name it sends only another chunk.
         let have = label.flatMap { label in
-            ticket != nil && (!isFirst || self.origin.isNetworkSlow)
+            permit != nil && (!isFirst || self.origin.isNetworkSlow)
                 ? "*" : self.slices.cachedChunk(labelled: label).map { "\($0)" }
         }
         let request = try self.outgoing(received, requestClass, have: have, isShared: key != nil)
@@ -88,7 +88,7 @@ import Synchronization
         do {
             response = try await self.origin.send(
                 request, body: body, expectsContinue: head.expectsContinue,
-                in: ticket == nil ? .others : .misses, deadline: deadline, isAbandoned: isHopeless,
+                in: permit == nil ? .others : .misses, deadline: deadline, isAbandoned: isHopeless,
                 on: loop)
         } catch {
             throw error == .bodySourceFailed ? Refusal(.incompleteBody) : Refusal.cutOff("\(error)")
@@ -103,9 +103,9 @@ import Synchronization
             throw Refusal.cutOff("\(error)")
         }
         let source = try self.storeContent(of: &lease, label: label)
-        // The wait uses no connection, so let another miss have the ticket now.
-        if !isFirst, let ticket {
-            self.origin.missQueue.release(ticket)
+        // The wait uses no connection, so let another miss have the permit now.
+        if !isFirst, let permit {
+            self.origin.missQueue.release(permit)
             await self.awaitContent(of: lease, label: label, on: loop)
         }
         if let key { self.follower.insert(lease, for: key, requested: requested) }
@@ -115,21 +115,21 @@ import Synchronization
     /// Waits for the current tenant's turn at the connections for misses, even if its client
     /// leaves, because others may be waiting for the same answer.
     ///
-    /// - Returns: A ticket of `missQueue`, which the caller must release.
+    /// - Returns: A permit of `missQueue`, which the caller must release.
     /// - Throws: 503 if the node is cut off, or 429 if the turn doesn't come.
     func awaitTurn(isSlice: Bool = false, on loop: any EventLoop, by deadline: Instant) async throws
-        -> FairBudget.Ticket
+        -> FairBudget.Permit
     {
         let (own, follower) = (TenantContext.current, self.follower)
         let context = TenantContext(
             own.tenant, meter: own.meter, isAbandoned: { follower.isCutOff })
         guard loop.now < deadline, !follower.isCutOff else { throw Refusal.cutOff("no answer") }
         let (queue, size) = (self.origin.missQueue, self.origin.missSize(isSlice: isSlice))
-        let ticket =
+        let permit =
             if let shared = SharedTurn.current {
                 await shared.take(size, from: queue, for: context, on: loop, by: deadline)
             } else { await queue.take(size, for: context, on: loop, by: deadline) }
-        if let ticket { return ticket }
+        if let permit { return permit }
         throw follower.isCutOff ? Refusal.cutOff("no edge is reachable") : Refusal(.overloaded)
     }
 

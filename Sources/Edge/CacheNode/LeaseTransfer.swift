@@ -175,11 +175,11 @@ final class LeaseTransfer: ChunkSource {
         ) { follower.isCutOff || Task.isCancelled || isAbandoned() }
     }
 
-    /// Waits for a ticket of `missQueue`. While a slow network is busy with the requests ahead, the
+    /// Waits for a permit of `missQueue`. While a slow network is busy with the requests ahead, the
     /// wait doesn't count against the deadline.
     private func awaitTurn(
         for path: String, by deadline: inout Instant, limit: Instant
-    ) async throws -> FairBudget.Ticket {
+    ) async throws -> FairBudget.Permit {
         defer {
             if self.client.origin.isNetworkSlow {
                 deadline = max(deadline, min(self.loop.now + CacheNode.maxPause, limit))
@@ -198,8 +198,8 @@ final class LeaseTransfer: ChunkSource {
         while self.mayPause || !follower.isCutOff {
             let token = try await self.validLease(maxStaleness: nil, deadline: deadline).token
             do {
-                let ticket = try await self.awaitTurn(for: path, by: &deadline, limit: limit)
-                defer { self.client.origin.missQueue.release(ticket) }
+                let permit = try await self.awaitTurn(for: path, by: &deadline, limit: limit)
+                defer { self.client.origin.missQueue.release(permit) }
                 return try await attempt(token, deadline)
             } catch {
                 if case OriginCallError.status(.gone) = error {

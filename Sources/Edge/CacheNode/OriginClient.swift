@@ -25,7 +25,7 @@ package final class OriginClient: Sendable {
 
     /// A set of connections that no other kind of request uses.
     package enum Pool: Sendable {
-        /// Carries leases and frames. Each needs a ticket of `missQueue`, so these stay few.
+        /// Carries leases and frames. Each needs a permit of `missQueue`, so these stay few.
         case misses
         /// Carries reports, the feed, uploads and long polls, none of which waits for another.
         case others

@@ -24,7 +24,7 @@ package final class DriveWatch: Sendable {
         var changes = Changes()
         var action: (@Sendable () -> Void)?
         /// Its place in the queue, while it waits for its turn to be woken.
-        var ticket: FairBudget.Ticket?
+        var permit: FairBudget.Permit?
         /// A hash of the topics that it follows.
         var digest: UInt64?
     }
@@ -85,28 +85,28 @@ package final class DriveWatch: Sendable {
     }
 
     private func update(_ change: (inout State) -> Void) {
-        let ticket = self.state.withLock { state -> FairBudget.Ticket? in
+        let permit = self.state.withLock { state -> FairBudget.Permit? in
             change(&state)
-            guard state.action != nil, !state.changes.isEmpty, state.ticket == nil else {
+            guard state.action != nil, !state.changes.isEmpty, state.permit == nil else {
                 return nil
             }
-            state.ticket = self.watchers.wakeups.newTicket()
-            return state.ticket
+            state.permit = self.watchers.wakeups.newPermit()
+            return state.permit
         }
-        guard let ticket else { return }
-        self.watchers.enqueue(self, as: ticket)
-        // Another thread may have ended the watch before its ticket was in the queue.
+        guard let permit else { return }
+        self.watchers.enqueue(self, as: permit)
+        // Another thread may have ended the watch before its permit was in the queue.
         self.leaveQueueIfEnded()
     }
 
     private func leaveQueueIfEnded() {
-        let ticket = self.state.withLock { $0.action == nil ? $0.ticket : nil }
-        if let ticket { self.watchers.wakeups.release(ticket) }
+        let permit = self.state.withLock { $0.action == nil ? $0.permit : nil }
+        if let permit { self.watchers.wakeups.release(permit) }
     }
 
     func wake() {
         let action = self.state.withLock { state -> (@Sendable () -> Void)? in
-            state.ticket = nil
+            state.permit = nil
             return state.action
         }
         action?()

@@ -89,10 +89,10 @@ package final class DriveWatchers: Sendable {
     /// - Throws: `OverloadError` if too many are waiting.
     package func admit(on loop: any EventLoop) async throws {
         let deadline = loop.now + Self.arrivalTimeout
-        guard let ticket = await self.arrivals.take(1, on: loop, by: deadline) else {
+        guard let permit = await self.arrivals.take(1, on: loop, by: deadline) else {
             throw OverloadError(.connections)
         }
-        self.endTurn(ticket, of: self.arrivals)
+        self.endTurn(permit, of: self.arrivals)
     }
 
     /// Returns a watch without topics, for the current tenant.
@@ -154,20 +154,20 @@ package final class DriveWatchers: Sendable {
     }
 
     /// Wakes a watch when it is its tenant's turn.
-    func enqueue(_ watch: DriveWatch, as ticket: FairBudget.Ticket) {
-        self.wakeups.demand(1, as: ticket, for: watch.tenant) {
+    func enqueue(_ watch: DriveWatch, as permit: FairBudget.Permit) {
+        self.wakeups.demand(1, as: permit, for: watch.tenant) {
             watch.wake()
-            self.endTurn(ticket, of: self.wakeups)
+            self.endTurn(permit, of: self.wakeups)
         }
     }
 
     /// A turn ends by the clock. If it lasted until the listener had responded, a few clients that
     /// don't read could hold all turns.
-    private func endTurn(_ ticket: FairBudget.Ticket, of budget: FairBudget) {
+    private func endTurn(_ permit: FairBudget.Permit, of budget: FairBudget) {
         let loop = self.cluster.environment.loopRoles.background
         loop.spawn {
             do { try await loop.sleep(for: Self.turnTime) } catch { return }
-            budget.release(ticket)
+            budget.release(permit)
         }
     }
 

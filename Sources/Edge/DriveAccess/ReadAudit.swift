@@ -201,14 +201,14 @@ package final class ReadAudit: Sendable {
     /// Commits entries in the background, so that an unavailable group delays no other drive's.
     private func record(_ entries: [AuditEntry], in drive: BucketName, on loop: any EventLoop) {
         let owner = TenantContext(Tenant(path: [drive.text]))
-        guard let ticket = self.inFlight.takeNow(entries.count, for: owner) else {
+        guard let permit = self.inFlight.takeNow(entries.count, for: owner) else {
             return self.dropped.add(UInt64(entries.count))
         }
         let deadline = self.objects.environment.now + Self.timeout
         let limit = CatalogLimits.auditEntriesPerCommand
         // As the system, or readers could evade the log by filling their own queue.
         loop.spawn {
-            defer { self.inFlight.release(ticket) }
+            defer { self.inFlight.release(permit) }
             for part in entries.batches(of: limit) {
                 do {
                     _ = try await self.objects.metadata.submit(

@@ -16,7 +16,7 @@ final class CompressedBody {
     private let coding: ContentCoding
     private let budget: CompressionBudget
     /// Taken at the first read, when authentication has found the tenant.
-    private var ticket: FairBudget.Ticket?
+    private var permit: FairBudget.Permit?
     private lazy var decoder: any StreamDecoder = self.coding.makeDecoder()
     private var decodedBytes: UInt64 = 0
     /// The input that hasn't been matched by output yet. It was counted against the client's
@@ -36,7 +36,7 @@ final class CompressedBody {
         self.budget = budget
     }
 
-    deinit { if let ticket { self.budget.decoders.release(ticket) } }
+    deinit { if let permit { self.budget.decoders.release(permit) } }
 
     private static let tooLarge = Refusal(
         .bodyTooLarge,
@@ -51,10 +51,10 @@ final class CompressedBody {
         // A body that is shorter than the window uses only its own length of it.
         let windowBytes = min(self.lengthBytes ?? .max, self.coding.maxWindowBytes)
         let sizeBytes = Int(windowBytes) + Self.stepBytes
-        if self.ticket == nil, exchange.memory.reserveNow(sizeBytes, for: .decoder) {
-            self.ticket = self.budget.decoders.takeNow(1, cost: Int(self.lengthBytes ?? 1))
+        if self.permit == nil, exchange.memory.reserveNow(sizeBytes, for: .decoder) {
+            self.permit = self.budget.decoders.takeNow(1, cost: Int(self.lengthBytes ?? 1))
         }
-        guard self.ticket != nil else {
+        guard self.permit != nil else {
             exchange.extendHeaders { $0.addChecked("Accept-Encoding", "identity") }
             throw Refusal.encodedContent
         }

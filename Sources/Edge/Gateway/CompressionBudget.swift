@@ -42,8 +42,8 @@ package final class CompressionBudget: Sendable {
     /// Whether the current tenant's new responses should be sent uncompressed.
     var isOverloaded: Bool {
         guard self.pieces.held >= Self.maxQueuedPieces else { return false }
-        guard let ticket = self.pieces.takeNow(1, cost: 0) else { return true }
-        self.pieces.release(ticket)
+        guard let permit = self.pieces.takeNow(1, cost: 0) else { return true }
+        self.pieces.release(permit)
         return false
     }
 
@@ -70,9 +70,9 @@ package final class CompressionBudget: Sendable {
         guard piece.count >= Self.minOffloadedBytes else {
             return compressor.compress(piece, isLast: isLast)
         }
-        // A response that has begun continues without a ticket. The lane itself is fair.
-        let ticket = self.pieces.takeNow(1, cost: piece.count)
-        defer { if let ticket { self.pieces.release(ticket) } }
+        // A response that has begun continues without a permit. The lane itself is fair.
+        let permit = self.pieces.takeNow(1, cost: piece.count)
+        defer { if let permit { self.pieces.release(permit) } }
         let (output, after) = await self.environment.blocking(.compute) { [compressor] in
             var compressor = compressor
             let output = compressor.compress(piece, isLast: isLast)

@@ -25,15 +25,15 @@ public struct HandshakeQueue: Sendable {
     ) async throws(StreamError) -> TLSConnection.Outcome {
         let current = TenantContext.current
         let context = TenantContext(current.tenant, meter: current.meter, isAbandoned: isAbandoned)
-        let ticket = await self.budget.take(
+        let permit = await self.budget.take(
             1, cost: Self.overheadMicroseconds, for: context, on: loop, by: deadline)
-        guard let ticket else { throw isAbandoned() ? .endedEarly : .deadlineExceeded }
+        guard let permit else { throw isAbandoned() ? .endedEarly : .deadlineExceeded }
         // The client chooses the algorithms, so no fixed weight would be fair.
         let (outcome, elapsed) = await self.environment.blocking(.handshake) {
             let start = self.environment.now
             return (connection.handshake(mayRead: false), self.environment.now - start)
         }
-        self.budget.release(ticket, charging: Int(elapsed.wholeNanoseconds / 1_000))
+        self.budget.release(permit, charging: Int(elapsed.wholeNanoseconds / 1_000))
         return outcome
     }
 }

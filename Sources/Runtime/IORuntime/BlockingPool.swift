@@ -53,14 +53,14 @@ final class BlockingPool: Sendable {
     func run<Value: Sendable>(
         _ work: @escaping @Sendable () -> Value, within threads: FairBudget
     ) async -> Value {
-        let (ticket, tenant) = (threads.newTicket(), TenantContext.current.tenant)
+        let (permit, tenant) = (threads.newPermit(), TenantContext.current.tenant)
         return await withUnsafeContinuation { caller in
-            threads.demand(1, as: ticket, for: tenant) {
+            threads.demand(1, as: permit, for: tenant) {
                 self.submit {
                     let began = holdfast_monotonic_time()
                     let value = work()
                     let nanoseconds = Int(holdfast_monotonic_time() - began)
-                    threads.release(ticket, charging: nanoseconds / 1_000)
+                    threads.release(permit, charging: nanoseconds / 1_000)
                     caller.resume(returning: value)
                 }
             }

@@ -72,7 +72,7 @@ package final class NameLookup: TimerTarget, @unchecked Sendable {
             NumericAddress.resolve($0, numeric: false)
         }
     ) async throws(StreamError) -> [NumericAddress] {
-        guard let ticket = budget.takeNow(1) else {
+        guard let permit = budget.takeNow(1) else {
             throw .system(call: "getaddrinfo", errno: EAGAIN)
         }
         let lookup = NameLookup()
@@ -81,7 +81,7 @@ package final class NameLookup: TimerTarget, @unchecked Sendable {
             loop.schedule(deadline, lookup)
             PosixThread.start(name: "resolver") {
                 let found = resolve(name)
-                budget.release(ticket)
+                budget.release(permit)
                 loop.execute {
                     loop.disarm(lookup)
                     lookup.end(found)

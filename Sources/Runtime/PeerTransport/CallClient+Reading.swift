@@ -53,9 +53,9 @@ extension CallClient {
         // `PeerRequest.verifiesResponse` promises the caller such a body in a single array.
         response.isJoined = call.verifiesResponse && size <= PeerLimits.largePartBytes
         if head.body.waitsForCredit {
-            let ticket = budget.newTicket()
-            response.ticket = ticket
-            effects.demands.append((ticket, size, frame.call))
+            let permit = budget.newPermit()
+            response.permit = permit
+            effects.demands.append((permit, size, frame.call))
         }
         self.calls[frame.call]?.response = response
     }
@@ -88,9 +88,9 @@ extension CallClient {
     ///
     /// - Returns: False if the call has ended, in which case the demand must be released.
     mutating func granted(
-        _ ticket: FairBudget.Ticket, to id: UInt64, into effects: inout ClientEffects
+        _ permit: FairBudget.Permit, to id: UInt64, into effects: inout ClientEffects
     ) -> Bool {
-        guard self.calls[id]?.response?.ticket == ticket else { return false }
+        guard self.calls[id]?.response?.permit == permit else { return false }
         self.calls[id]?.response?.hasCredit = true
         self.sendQueue.stage(.credit, call: id)
         self.wakeWriterIfNeeded(into: &effects)

@@ -11,8 +11,8 @@ struct ClientEffects {
     var dial = false
     /// The time at which to call `deadlinePassed`.
     var armDeadline: Instant?
-    var demands: [(ticket: FairBudget.Ticket, sizeBytes: Int, call: UInt64)] = []
-    var releases: [FairBudget.Ticket] = []
+    var demands: [(permit: FairBudget.Permit, sizeBytes: Int, call: UInt64)] = []
+    var releases: [FairBudget.Permit] = []
     /// The calls for which bytes have moved.
     var moving: [CallProgress] = []
     /// What to pass to `moved` of every lane to the peer.
@@ -72,7 +72,7 @@ struct CallClient: Sendable {
         var head: [UInt8]
         var body: [[UInt8]] = []
         var missingBytes: Int
-        var ticket: FairBudget.Ticket?
+        var permit: FairBudget.Permit?
         /// Whether the body may be sent. Parts that arrive earlier violate the protocol.
         var hasCredit: Bool
         /// Whether the parts are joined into one array.
@@ -246,7 +246,7 @@ struct CallClient: Sendable {
     ) {
         guard let call = self.calls.removeValue(forKey: id) else { return }
         self.eagerBytes -= call.eagerBytes
-        if let ticket = call.response?.ticket { effects.releases.append(ticket) }
+        if let permit = call.response?.permit { effects.releases.append(permit) }
         self.results[id] = result
         effects.finished.append(call.caller)
     }

@@ -5,8 +5,8 @@ import Wire
 /// The actions that a `CallServer` requests. They are performed outside its lock, in this order.
 struct ServerEffects {
     var wakeWriter: UnsafeContinuation<Void, Never>?
-    var demands: [(ticket: FairBudget.Ticket, sizeBytes: Int, call: UInt64)] = []
-    var releases: [FairBudget.Ticket] = []
+    var demands: [(permit: FairBudget.Permit, sizeBytes: Int, call: UInt64)] = []
+    var releases: [FairBudget.Permit] = []
     var cancels: [SpawnedTask] = []
     var messages: [(kind: UInt16, bytes: [UInt8])] = []
     var starts: [(call: UInt64, request: PeerRequest)] = []
@@ -21,7 +21,7 @@ struct ServerEffects {
 /// `FairBudget` has granted its size. Large responses wait for the client's credit in the same way.
 ///
 /// A call is `incoming` until its body is complete, and then `running`. However it ends, it must
-/// return its eager bytes and its ticket, or the connection or the node would run out of them.
+/// return its eager bytes and its permit, or the connection or the node would run out of them.
 struct CallServer: Sendable {
     private struct Incoming {
         let kind: UInt16
@@ -34,7 +34,7 @@ struct CallServer: Sendable {
         var alignedBody: AlignedBody?
         var missingBytes: Int
         let eagerBytes: Int
-        let ticket: FairBudget.Ticket?
+        let permit: FairBudget.Permit?
         /// Whether the body may be sent. Parts that arrive earlier violate the protocol.
         var hasCredit: Bool
     }
@@ -44,7 +44,7 @@ struct CallServer: Sendable {
         var task: SpawnedTask?
         let responseFormat: PartFormat
         let eagerBytes: Int
-        let ticket: FairBudget.Ticket?
+        let permit: FairBudget.Permit?
     }
 
     private let limits: PeerLimits
@@ -124,10 +124,10 @@ struct CallServer: Sendable {
         let incoming = Incoming(
             kind: frame.tag, head: Array(head.head), began: now, timeout: head.timeLeft,
             responseFormat: head.body.responseFormat, missingBytes: head.body.sizeBytes,
-            eagerBytes: eager, ticket: isEager ? nil : budget.newTicket(), hasCredit: isEager)
+            eagerBytes: eager, permit: isEager ? nil : budget.newPermit(), hasCredit: isEager)
         self.eagerBytes += eager
-        if let ticket = incoming.ticket {
-            effects.demands.append((ticket, head.body.sizeBytes, id))
+        if let permit = incoming.permit {
+            effects.demands.append((permit, head.body.sizeBytes, id))
         }
         self.incoming[id] = incoming
         if frame.isLast { self.start(id, now: now, into: &effects) }
@@ -167,12 +167,12 @@ struct CallServer: Sendable {
         guard now < max(whole.began, self.lastPart) + whole.timeout else {
             // The caller has already timed out, so don't run the call.
             self.eagerBytes -= whole.eagerBytes
-            if let ticket = whole.ticket { effects.releases.append(ticket) }
+            if let permit = whole.permit { effects.releases.append(permit) }
             return
         }
         self.running[id] = Running(
             task: nil, responseFormat: whole.responseFormat, eagerBytes: whole.eagerBytes,
-            ticket: whole.ticket)
+            permit: whole.permit)
         let request = PeerRequest(
             kind: whole.kind, head: whole.head, body: whole.body, alignedBody: whole.alignedBody)
         effects.starts.append((id, request))
@@ -206,10 +206,10 @@ struct CallServer: Sendable {
     private mutating func cancel(_ id: UInt64, into effects: inout ServerEffects) {
         if let incoming = self.incoming.removeValue(forKey: id) {
             self.eagerBytes -= incoming.eagerBytes
-            if let ticket = incoming.ticket { effects.releases.append(ticket) }
+            if let permit = incoming.permit { effects.releases.append(permit) }
         } else if let running = self.running.removeValue(forKey: id) {
             self.eagerBytes -= running.eagerBytes
-            if let ticket = running.ticket { effects.releases.append(ticket) }
+            if let permit = running.permit { effects.releases.append(permit) }
             if let task = running.task { effects.cancels.append(task) }
         }
         self.parked[id] = nil
@@ -220,10 +220,10 @@ struct CallServer: Sendable {
     ///
     /// - Returns: False if the call has ended, in which case the demand must be released.
     mutating func granted(
-        _ ticket: FairBudget.Ticket, to id: UInt64, for responder: any PeerResponder,
+        _ permit: FairBudget.Permit, to id: UInt64, for responder: any PeerResponder,
         into effects: inout ServerEffects
     ) -> Bool {
-        guard let call = self.incoming[id], call.ticket == ticket else { return false }
+        guard let call = self.incoming[id], call.permit == permit else { return false }
         if let headroom = responder.headroom(forKind: call.kind, head: call.head) {
             self.incoming[id]?.alignedBody = AlignedBody(
                 headroomBytes: headroom, sizeBytes: call.missingBytes)
@@ -250,7 +250,7 @@ struct CallServer: Sendable {
     ) {
         guard self.isOpen, let running = self.running.removeValue(forKey: id) else { return }
         self.eagerBytes -= running.eagerBytes
-        if let ticket = running.ticket { effects.releases.append(ticket) }
+        if let permit = running.permit { effects.releases.append(permit) }
         switch reply {
         case .response(let response): self.stage(response, to: id, as: running.responseFormat)
         case .refused(let code, let message): self.refuse(id, .application, code: code, message)

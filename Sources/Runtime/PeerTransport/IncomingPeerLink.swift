@@ -64,12 +64,12 @@ final class IncomingPeerLink: Sendable {
     private func perform(_ effects: ServerEffects) {
         effects.wakeWriter?.resume()
         for demand in effects.demands {
-            self.budget.demand(demand.sizeBytes, as: demand.ticket, for: .peer(self.caller.node)) {
+            self.budget.demand(demand.sizeBytes, as: demand.permit, for: .peer(self.caller.node)) {
                 [weak self] in
-                self?.granted(demand.ticket, to: demand.call)
+                self?.granted(demand.permit, to: demand.call)
             }
         }
-        for ticket in effects.releases { self.budget.release(ticket) }
+        for permit in effects.releases { self.budget.release(permit) }
         for task in effects.cancels { task.cancel() }
         for message in effects.messages {
             self.responder.receive(message.bytes, kind: message.kind, from: self.caller)
@@ -87,10 +87,10 @@ final class IncomingPeerLink: Sendable {
         if !isWanted { task.cancel() }
     }
 
-    private func granted(_ ticket: FairBudget.Ticket, to call: UInt64) {
-        let isWanted = self.change { $0.granted(ticket, to: call, for: self.responder, into: &$1) }
+    private func granted(_ permit: FairBudget.Permit, to call: UInt64) {
+        let isWanted = self.change { $0.granted(permit, to: call, for: self.responder, into: &$1) }
         // If the call has ended while it waited for memory, nothing else would return the grant.
-        if !isWanted { self.budget.release(ticket) }
+        if !isWanted { self.budget.release(permit) }
     }
 }
 

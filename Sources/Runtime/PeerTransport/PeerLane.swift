@@ -161,12 +161,12 @@ final class PeerLane: Sendable {
             self.timer.arm(deadline) { [weak self] in self?.deadlinePassed() }
         }
         for demand in effects.demands {
-            self.budget.demand(demand.sizeBytes, as: demand.ticket, for: .peer(self.node)) {
+            self.budget.demand(demand.sizeBytes, as: demand.permit, for: .peer(self.node)) {
                 [weak self] in
-                self?.granted(demand.ticket, to: demand.call)
+                self?.granted(demand.permit, to: demand.call)
             }
         }
-        for ticket in effects.releases { self.budget.release(ticket) }
+        for permit in effects.releases { self.budget.release(permit) }
         for progress in effects.moving { progress.note(at: self.context.loop.now) }
         if let bytes = effects.report { self.report(bytes) }
         for caller in effects.finished { caller.resume() }
@@ -177,9 +177,9 @@ final class PeerLane: Sendable {
         self.change { $0.deadlinePassed(now: now, into: &$1) }
     }
 
-    private func granted(_ ticket: FairBudget.Ticket, to call: UInt64) {
-        let isWanted = self.change { $0.granted(ticket, to: call, into: &$1) }
-        if !isWanted { self.budget.release(ticket) }
+    private func granted(_ permit: FairBudget.Permit, to call: UInt64) {
+        let isWanted = self.change { $0.granted(permit, to: call, into: &$1) }
+        if !isWanted { self.budget.release(permit) }
     }
 
     // MARK: The connection

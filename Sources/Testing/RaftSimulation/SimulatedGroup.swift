@@ -17,7 +17,7 @@ package struct SimulatedGroup {
     private var offered: [SnapshotOffer?]
     /// The links that drop messages, as `[from, to]`.
     var cut: Set<[NodeID]> = []
-    private var ticket: UInt64 = 0
+    private var requestID: UInt64 = 0
 
     // The history of the whole group.
     private var leaders: [Term: NodeID] = [:]
@@ -79,13 +79,13 @@ package struct SimulatedGroup {
     // MARK: Stepping
 
     private enum Event: CaseIterable {
-        case delivery, tick, sync, apply, proposal, read, load, fault
+        case arrival, tick, sync, apply, proposal, read, load, fault
     }
 
     package mutating func step() throws(Violation) {
         let at = self.draw(self.nodes.count)
         switch self.drawEvent() {
-        case .delivery: try self.deliverOne()
+        case .arrival: try self.deliverOne()
         case .tick: try self.input(.tick, at)
         case .sync: try self.syncSome(at)
         case .apply: try self.applySome(at)
@@ -200,11 +200,11 @@ package struct SimulatedGroup {
     }
 
     mutating func propose(_ at: Int) throws(Violation) {
-        self.ticket += 1
+        self.requestID += 1
         let payloads = (0...self.draw(3)).map { _ in
-            [UInt8](repeating: UInt8(truncatingIfNeeded: self.ticket), count: self.draw(60))
+            [UInt8](repeating: UInt8(truncatingIfNeeded: self.requestID), count: self.draw(60))
         }
-        try self.input(.propose(payloads: payloads, ticket: self.ticket), at)
+        try self.input(.propose(payloads: payloads, requestID: self.requestID), at)
     }
 
     /// Adds or removes one voter, or picks a random set of voters that may exclude the leader. Some
@@ -219,16 +219,17 @@ package struct SimulatedGroup {
             : all.filter { now.contains($0) != ($0 == one) }
         if voters.isEmpty { voters = [one] }
         let learners = self.nodes.map(\.id).filter { !voters.contains($0) && self.draw(3) == 0 }
-        self.ticket += 1
+        self.requestID += 1
         try self.input(
-            .changeConfiguration(voters: voters, learners: learners, ticket: self.ticket), leader)
+            .changeConfiguration(voters: voters, learners: learners, requestID: self.requestID),
+            leader)
     }
 
     private mutating func read(_ at: Int) throws(Violation) {
-        self.ticket += 1
-        self.readFloors[self.ticket] = LogIndex(UInt64(self.committed.count - 1))
+        self.requestID += 1
+        self.readFloors[self.requestID] = LogIndex(UInt64(self.committed.count - 1))
         let follower = self.nodes[self.draw(self.nodes.count)].id
-        try self.input(.readIndex(ticket: self.ticket, follower: follower), at)
+        try self.input(.readIndex(requestID: self.requestID, follower: follower), at)
     }
 
     private mutating func truncate(_ at: Int) throws(Violation) {
@@ -252,8 +253,8 @@ package struct SimulatedGroup {
     private mutating func offerSnapshot(from leader: Int, to peer: NodeID) throws(Violation) {
         let source = self.nodes[leader].disk
         guard let anchor = source.anchor(at: source.applied) else { return }
-        self.ticket += 1
-        let offer = SnapshotOffer(snapshot: SnapshotID(self.ticket), anchor: anchor)
+        self.requestID += 1
+        let offer = SnapshotOffer(snapshot: SnapshotID(self.requestID), anchor: anchor)
         try self.input(.offerSnapshot(offer, to: peer), leader)
     }
 
@@ -481,7 +482,7 @@ package struct SimulatedGroup {
 
     private mutating func checkAnswers(_ effects: Effects) throws(Violation) {
         for answer in effects.reads {
-            let floor = self.readFloors.removeValue(forKey: answer.ticket) ?? .zero
+            let floor = self.readFloors.removeValue(forKey: answer.requestID) ?? .zero
             switch answer.outcome {
             case .ready(let index):
                 self.coverage.readsAnswered += 1

@@ -330,20 +330,20 @@ extension Simulator {
     func schedule(
         after span: Duration, for owner: SimulatedEnvironment? = nil,
         _ action: @escaping () -> Void
-    ) -> TimerQueue.Ticket {
+    ) -> TimerQueue.TimerID {
         self.schedule(at: self.now + span, for: owner, action)
     }
 
     @discardableResult
     func schedule(
         at due: Instant, for owner: SimulatedEnvironment? = nil, _ action: @escaping () -> Void
-    ) -> TimerQueue.Ticket {
+    ) -> TimerQueue.TimerID {
         self.confine()
         return self.timers.insert(
             due: due, tieBreak: self.scheduling.next(), owner: owner, action: action)
     }
 
-    func cancel(_ ticket: TimerQueue.Ticket) { self.timers.cancel(ticket) }
+    func cancel(_ timer: TimerQueue.TimerID) { self.timers.cancel(timer) }
 
     /// Ends the run with a failure. The first one wins.
     package func fail(_ ending: SimulationOutcome.Ending) {

@@ -66,15 +66,16 @@ enum Describe {
 
     static func proposal(_ answer: ProposalResult) -> String {
         switch answer.outcome {
-        case .appended(_, let first): "proposal #\(answer.ticket) at \(first)"
-        case .refused(let refusal): "proposal #\(answer.ticket) refused: \(Self.refusal(refusal))"
+        case .appended(_, let first): "proposal #\(answer.requestID) at \(first)"
+        case .refused(let refusal):
+            "proposal #\(answer.requestID) refused: \(Self.refusal(refusal))"
         }
     }
 
     static func read(_ answer: ReadIndexResult) -> String {
         switch answer.outcome {
-        case .ready(let index): "read #\(answer.ticket) at \(index)"
-        case .refused(let refusal): "read #\(answer.ticket) refused: \(Self.refusal(refusal))"
+        case .ready(let index): "read #\(answer.requestID) at \(index)"
+        case .refused(let refusal): "read #\(answer.requestID) refused: \(Self.refusal(refusal))"
         }
     }
 

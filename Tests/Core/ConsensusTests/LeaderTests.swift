@@ -23,7 +23,7 @@ struct LeaderTests {
         bench.lead()
         bench.accept(1, from: 2)
         bench.settle()
-        bench.replica.step(.propose(payloads: [[1], [2]], ticket: 9))
+        bench.replica.step(.propose(payloads: [[1], [2]], requestID: 9))
         let effects = bench.replica.drain()
 
         #expect(
@@ -44,7 +44,7 @@ struct LeaderTests {
     @Test func `followers can commit an entry, but the leader applies it only once persisted`() {
         var bench = Bench()
         bench.lead()
-        bench.replica.step(.propose(payloads: [[1]], ticket: 1))
+        bench.replica.step(.propose(payloads: [[1]], requestID: 1))
         let write = bench.replica.drain().write
         bench.accept(2, from: 2)
         bench.accept(2, from: 3)
@@ -58,7 +58,7 @@ struct LeaderTests {
         var bench = Bench()
         bench.lead()
         let payloads = [[UInt8]](repeating: [UInt8](repeating: 0, count: 1000), count: 40)
-        bench.replica.step(.propose(payloads: payloads, ticket: 1))
+        bench.replica.step(.propose(payloads: payloads, requestID: 1))
         bench.settle()
         for _ in 0..<3 {
             bench.tick(2)
@@ -71,10 +71,10 @@ struct LeaderTests {
 
     @Test func `a proposal is refused with the reason`() {
         var bench = Bench { $0.maxUnappliedBytes = 2000 }
-        bench.replica.step(.propose(payloads: [[1]], ticket: 1))
+        bench.replica.step(.propose(payloads: [[1]], requestID: 1))
         bench.receive(
             .heartbeat(Heartbeat(commit: .zero, readPosition: 0)), from: 3, term: 1)
-        bench.replica.step(.propose(payloads: [[1]], ticket: 2))
+        bench.replica.step(.propose(payloads: [[1]], requestID: 2))
         #expect(
             bench.settle().proposals.map(\.outcome) == [
                 .refused(.notLeader(hint: nil)), .refused(.notLeader(hint: NodeID(3))),
@@ -82,12 +82,12 @@ struct LeaderTests {
 
         bench.lead()
         let large = [UInt8](repeating: 0, count: 1000)
-        bench.replica.step(.propose(payloads: [large + [0]], ticket: 3))
-        bench.replica.step(.propose(payloads: [large], ticket: 4))
-        bench.replica.step(.propose(payloads: [large], ticket: 5))
+        bench.replica.step(.propose(payloads: [large + [0]], requestID: 3))
+        bench.replica.step(.propose(payloads: [large], requestID: 4))
+        bench.replica.step(.propose(payloads: [large], requestID: 5))
         bench.replica.step(.transferLeadership(to: NodeID(2)))
         bench.answer(from: 2)
-        bench.replica.step(.propose(payloads: [[1]], ticket: 6))
+        bench.replica.step(.propose(payloads: [[1]], requestID: 6))
         #expect(
             bench.settle().proposals.map(\.outcome) == [
                 .refused(.tooLarge(limitBytes: 1000)),
@@ -104,7 +104,7 @@ struct LeaderTests {
         bench.settle()
         bench.answer(from: 2)
         bench.replica.step(.transferLeadership(to: NodeID(2)))
-        bench.replica.step(.propose(payloads: [[1]], ticket: 1))
+        bench.replica.step(.propose(payloads: [[1]], requestID: 1))
         let asked = bench.settle()
         #expect(
             asked.heartbeats.map(\.message.body) == [
@@ -118,7 +118,7 @@ struct LeaderTests {
 
         bench.accept(2, from: 2)
         bench.answer(from: 2)
-        bench.replica.step(.propose(payloads: [[1]], ticket: 2))
+        bench.replica.step(.propose(payloads: [[1]], requestID: 2))
         let transferringLeadership = bench.settle()
         #expect(transferringLeadership.allMessages.contains(.timeoutNow))
         #expect(
@@ -138,7 +138,7 @@ struct LeaderTests {
         // Later responses don't revive the transfer.
         bench.answer(from: 3)
         bench.answer(from: 2)
-        bench.replica.step(.propose(payloads: [[1]], ticket: 1))
+        bench.replica.step(.propose(payloads: [[1]], requestID: 1))
         #expect(
             bench.settle().proposals.map(\.outcome) == [
                 .appended(term: Term(1), first: LogIndex(2))
@@ -185,10 +185,10 @@ struct LeaderTests {
             bench.tick(1)
             transfer()
         }
-        bench.replica.step(.propose(payloads: [[1]], ticket: 1))
+        bench.replica.step(.propose(payloads: [[1]], requestID: 1))
         #expect(bench.replica.ticksUntilDue == 1)
         bench.tick(1)
-        bench.replica.step(.propose(payloads: [[1]], ticket: 2))
+        bench.replica.step(.propose(payloads: [[1]], requestID: 2))
         #expect(
             bench.replica.drain().proposals.map(\.outcome) == [
                 .refused(.transferringLeadership(to: NodeID(2))),
@@ -214,7 +214,7 @@ struct LeaderTests {
         bench.lead()
         bench.accept(1, from: 2)
         bench.settle()
-        bench.replica.step(.propose(payloads: Array(repeating: [7], count: 10), ticket: 1))
+        bench.replica.step(.propose(payloads: Array(repeating: [7], count: 10), requestID: 1))
         let effects = bench.replica.drain()
         #expect(effects.appends(to: 2).map(\.last) == [2, 3, 4].map { LogIndex($0) })
         #expect(effects.appends(to: 3).isEmpty, "its probe is still in flight")
@@ -244,7 +244,7 @@ struct LeaderTests {
         bench.accept(1, from: 2)
         bench.settle()
         let payload = [UInt8](repeating: 1, count: 800)
-        bench.replica.step(.propose(payloads: Array(repeating: payload, count: 5), ticket: 1))
+        bench.replica.step(.propose(payloads: Array(repeating: payload, count: 5), requestID: 1))
         #expect(bench.replica.drain().appends(to: 2).map(\.last) == [2, 3].map { LogIndex($0) })
     }
 
@@ -253,7 +253,7 @@ struct LeaderTests {
         bench.lead()
         bench.accept(1, from: 2)
         for index in 2...4 {
-            bench.replica.step(.propose(payloads: [[UInt8(index)]], ticket: 1))
+            bench.replica.step(.propose(payloads: [[UInt8(index)]], requestID: 1))
             bench.settle()
             bench.accept(UInt64(index), from: 2)
             bench.settle()
@@ -304,9 +304,9 @@ struct LeaderTests {
         bench.lead()
         bench.accept(1, from: 2)
         bench.settle()
-        for ticket in 1...3 { bench.replica.step(.readIndex(ticket: UInt64(ticket))) }
+        for requestID in 1...3 { bench.replica.step(.readIndex(requestID: UInt64(requestID))) }
         let effects = bench.replica.drain()
-        #expect(effects.reads.map(\.ticket) == [3])
+        #expect(effects.reads.map(\.requestID) == [3])
         #expect(effects.reads.map(\.outcome) == [.refused(.overloaded)])
         #expect(effects.heartbeats.map(\.to) == [NodeID(2), NodeID(3)])
 
@@ -314,22 +314,22 @@ struct LeaderTests {
             .heartbeatResponse(HeartbeatResponse(readPosition: 1, mayTakeOver: true)), from: 2,
             term: 1)
         let answers = bench.replica.drain().reads
-        #expect(answers.map(\.ticket) == [1, 2])
+        #expect(answers.map(\.requestID) == [1, 2])
         #expect(answers.allSatisfy { $0.outcome == .ready(LogIndex(1)) })
     }
 
     @Test func `a leader that steps down refuses its pending reads`() {
         var bench = Bench()
         bench.lead()
-        bench.replica.step(.readIndex(ticket: 1))
+        bench.replica.step(.readIndex(requestID: 1))
         bench.settle()
         bench.accept(1, from: 2)
         bench.settle()
-        bench.replica.step(.readIndex(ticket: 2))
+        bench.replica.step(.readIndex(requestID: 2))
         bench.receive(
             .heartbeat(Heartbeat(commit: .zero, readPosition: 0)), from: 3, term: 2)
         let answers = bench.replica.drain().reads
-        #expect(answers.map(\.ticket) == [1, 2])
+        #expect(answers.map(\.requestID) == [1, 2])
         #expect(answers.allSatisfy { $0.outcome == .refused(.notLeader(hint: NodeID(3))) })
     }
 
@@ -338,7 +338,7 @@ struct LeaderTests {
         bench.lead()
         bench.accept(1, from: 2)
         bench.settle()
-        bench.replica.step(.readIndex(ticket: 1))
+        bench.replica.step(.readIndex(requestID: 1))
         bench.settle()
         bench.receive(
             .heartbeatResponse(HeartbeatResponse(readPosition: 1, mayTakeOver: true)), from: 2,

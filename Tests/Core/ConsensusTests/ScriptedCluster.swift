@@ -17,7 +17,7 @@ final class ScriptedCluster {
     private var heldStates: Set<NodeID> = []
     private var heldLoads: [(node: NodeID, request: LoadRequest)] = []
     private var saved: [NodeID: TestNode] = [:]
-    private var nextTicket: UInt64 = 1
+    private var nextRequestID: UInt64 = 1
     private(set) var trace: [String] = []
     private var isQuiet = false
 
@@ -137,10 +137,10 @@ final class ScriptedCluster {
             self.update(id) { $0.disk.tamper(with: LogIndex(index)) }
         case "propose":
             let payloads = Self.quoted(line).map { Array($0.utf8) }
-            self.step(id, .propose(payloads: payloads, ticket: self.takeTicket()))
+            self.step(id, .propose(payloads: payloads, requestID: self.takeRequestID()))
         case "read":
             let follower = numbers.dropFirst().first
-            self.step(id, .readIndex(ticket: self.takeTicket(), follower: follower))
+            self.step(id, .readIndex(requestID: self.takeRequestID(), follower: follower))
         case "forget", "unreachable":
             guard numbers.count == 2 else { throw SyntaxError(line: line) }
             self.step(id, verb == "forget" ? .forgetLeader(numbers[1]) : .unreachable(numbers[1]))
@@ -152,7 +152,7 @@ final class ScriptedCluster {
             self.step(
                 id,
                 .changeConfiguration(
-                    voters: voters, learners: learners, ticket: self.takeTicket()))
+                    voters: voters, learners: learners, requestID: self.takeRequestID()))
         case "hold-apply": self.heldStates.insert(id)
         case "release-apply": self.heldStates.remove(id)
         case "hold-disk": self.heldDisks.insert(id)
@@ -213,9 +213,9 @@ final class ScriptedCluster {
             .filter { $0.offset % 2 == 1 }.map { String($0.element) }
     }
 
-    private func takeTicket() -> UInt64 {
-        defer { self.nextTicket += 1 }
-        return self.nextTicket
+    private func takeRequestID() -> UInt64 {
+        defer { self.nextRequestID += 1 }
+        return self.nextRequestID
     }
 
     /// Ticks all followers except `candidate` until they no longer consider the leader active.

@@ -67,7 +67,7 @@ final class ExploredVoter: Hashable {
         case .heartbeat:
             node.replica.step(.tick)
             node.replica.survey = self.node.replica.survey
-        case .propose: node.replica.step(.propose(payloads: [[]], ticket: 0))
+        case .propose: node.replica.step(.propose(payloads: [[]], requestID: 0))
         case .survey: node.replica.step(.started)
         case .loseEntries(let first, let isRemembered):
             node.disk.loseEntries(from: LogIndex(UInt64(first)), isRemembered: isRemembered)

@@ -33,7 +33,7 @@ package final class VoterModel: Explorable {
         /// Numbers of voters, by node ID.
         var voters = SIMD4<Int32>.zero
         var snapshots = SIMD4<Int32>.zero
-        /// Numbers of deliveries.
+        /// Numbers of arrivals.
         var queue: [Int32] = []
         var delayed: [Int32] = []
         var eventsLeft = SIMD8<Int8>.zero
@@ -49,7 +49,7 @@ package final class VoterModel: Explorable {
         let term: Term
     }
 
-    private struct Delivery: Hashable {
+    private struct Arrival: Hashable {
         let node: Int
         let input: ExploredVoter.Input
     }
@@ -58,9 +58,9 @@ package final class VoterModel: Explorable {
     private let isLeaderAhead: Bool
     private let bug: Bug?
     private var voters = Numbering<ExploredVoter>()
-    private var deliveries = Numbering<Delivery>()
+    private var arrivals = Numbering<Arrival>()
     private var emptyVoters = SIMD4<Int32>.zero
-    /// The result of each pair of a voter and a delivery that has occurred.
+    /// The result of each pair of a voter and an arrival that has occurred.
     private var results: [SIMD2<Int32>: (voter: Int32, caused: [Int32])] = [:]
 
     /// - Parameters:
@@ -93,7 +93,7 @@ package final class VoterModel: Explorable {
     package func choices(in state: State) -> [Choice] {
         func may(_ event: Event) -> Bool { state.eventsLeft[event.rawValue] > 0 }
         if let next = state.queue.first {
-            if case .sync = self.deliveries[next].input { return [.deliver, .delay] }
+            if case .sync = self.arrivals[next].input { return [.deliver, .delay] }
             return may(.delay) ? [.deliver, .lose, .delay] : [.deliver, .lose]
         }
         var choices = state.delayed.indices.map(Choice.release)
@@ -147,7 +147,7 @@ package final class VoterModel: Explorable {
         }
         // A write that can't be delayed leaves no choice.
         while state.eventsLeft[Event.delay.rawValue] == 0, let next = state.queue.first,
-            case .sync = self.deliveries[next].input
+            case .sync = self.arrivals[next].input
         {
             try self.deliver(state.queue.removeFirst(), &state)
         }
@@ -165,11 +165,11 @@ package final class VoterModel: Explorable {
     package func describe(_ choice: Choice, in state: State) -> String {
         var number = state.queue.first
         if case .release(let place) = choice { number = state.delayed[place] }
-        guard let delivery = number.map({ self.deliveries[$0] }) else { return "\(choice)" }
-        guard case .receive(let message) = delivery.input else {
-            return "\(choice) the writes of \(delivery.node)"
+        guard let arrival = number.map({ self.arrivals[$0] }) else { return "\(choice)" }
+        guard case .receive(let message) = arrival.input else {
+            return "\(choice) the writes of \(arrival.node)"
         }
-        return "\(choice) \(message.from) -> \(delivery.node) term=\(message.term) \(message.body)"
+        return "\(choice) \(message.from) -> \(arrival.node) term=\(message.term) \(message.body)"
     }
 
     private func storedCommits(on node: Int, _ state: State) -> Int {
@@ -191,19 +191,19 @@ package final class VoterModel: Explorable {
     private func step(_ node: Int, _ input: ExploredVoter.Input, _ state: inout State)
         throws(Counterexample)
     {
-        try self.deliver(self.deliveries.number(of: Delivery(node: node, input: input)), &state)
+        try self.deliver(self.arrivals.number(of: Arrival(node: node, input: input)), &state)
     }
 
-    private func deliver(_ delivery: Int32, _ state: inout State) throws(Counterexample) {
-        let node = self.deliveries[delivery].node
-        let (before, key) = (self.voters[state.voters[node]], SIMD2(state.voters[node], delivery))
+    private func deliver(_ arrival: Int32, _ state: inout State) throws(Counterexample) {
+        let node = self.arrivals[arrival].node
+        let (before, key) = (self.voters[state.voters[node]], SIMD2(state.voters[node], arrival))
         guard let result = self.results[key] else {
-            let (after, inputs) = try before.after(self.deliveries[delivery].input)
+            let (after, inputs) = try before.after(self.arrivals[arrival].input)
             let caused = inputs.map {
-                self.deliveries.number(of: Delivery(node: Int($0.rawValue), input: $1))
+                self.arrivals.number(of: Arrival(node: Int($0.rawValue), input: $1))
             }
             self.results[key] = (self.voters.number(of: after), caused)
-            return try self.deliver(delivery, &state)
+            return try self.deliver(arrival, &state)
         }
         state.voters[node] = result.voter
         state.queue.insert(contentsOf: result.caused, at: 0)

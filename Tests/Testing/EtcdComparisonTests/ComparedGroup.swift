@@ -15,7 +15,7 @@ final class ComparedGroup {
         case deliver
         /// `expire NODE` waits until just before its election timeout, and `timeout NODE` until it.
         case expire, timeout
-        /// `propose NODE VALUE`, `read NODE TICKET` and `change NODE VOTERS LEARNERS`
+        /// `propose NODE VALUE`, `read NODE ID` and `change NODE VOTERS LEARNERS`
         case propose, read, change
         /// `replicate LEADER PEER LAST ACKNOWLEDGED` connects two nodes until they are idle.
         /// Entries after `LAST` are lost, and acknowledgements after `ACKNOWLEDGED` are delayed.
@@ -79,13 +79,14 @@ final class ComparedGroup {
             }
             self[id].replica = replica
             self.settle(id)
-        case .propose: self.step(id, .propose(payloads: [Array("\(numbers[1])".utf8)], ticket: 0))
+        case .propose:
+            self.step(id, .propose(payloads: [Array("\(numbers[1])".utf8)], requestID: 0))
         case .read:
             self.readers.insert(id)
-            self.step(id, .readIndex(ticket: numbers[1]))
+            self.step(id, .readIndex(requestID: numbers[1]))
         case .change:
             let sets = numbers[1...].map { set in Self.ids.filter { Self.mask([$0]) & set != 0 } }
-            self.step(id, .changeConfiguration(voters: sets[0], learners: sets[1], ticket: 0))
+            self.step(id, .changeConfiguration(voters: sets[0], learners: sets[1], requestID: 0))
         case .replicate:
             self.replicate(id, peer, last: numbers[2], acknowledged: numbers[3], isTransfer: false)
         case .transfer:

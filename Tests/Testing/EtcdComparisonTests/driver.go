@@ -19,7 +19,7 @@ const nodeCount, electionTicks, heartbeatRounds = 5, 2000, 3
 type node struct {
 	*raft.RawNode
 	*raft.MemoryStorage
-	id, ticket               uint64
+	id, requestID            uint64
 	members, snapshotMembers pb.ConfState
 }
 
@@ -142,7 +142,7 @@ func (n *node) settle() {
 			}
 		}
 		for _, read := range ready.ReadStates {
-			if string(read.RequestCtx) == fmt.Sprint(n.BasicStatus().Term, n.ticket) { // Difference 8.
+			if string(read.RequestCtx) == fmt.Sprint(n.BasicStatus().Term, n.requestID) { // Difference 8.
 				events += fmt.Sprintf(" read=%d", read.Index)
 			}
 		}
@@ -202,8 +202,8 @@ func (n *node) run(verb string, a, b, c uint64) {
 			_ = n.Propose([]byte(fmt.Sprint(a))) // The log shows a refusal.
 		}
 	case "read":
-		n.ticket = a
-		n.ReadIndex([]byte(fmt.Sprint(n.BasicStatus().Term, n.ticket)))
+		n.requestID = a
+		n.ReadIndex([]byte(fmt.Sprint(n.BasicStatus().Term, n.requestID)))
 	case "change":
 		if n.mayChange() && !n.isJoint() {
 			n.change(a, b)

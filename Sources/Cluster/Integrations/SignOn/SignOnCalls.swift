@@ -35,10 +35,10 @@ final class SignOnCalls: Sendable {
             // Wait for the budget for at most half the timeout, which leaves the rest for the
             // calls.
             let turn = deadline - SignOnRequest.timeout / 2
-            guard let ticket = await self.budget.take(1, on: meta.loop, by: turn) else {
+            guard let permit = await self.budget.take(1, on: meta.loop, by: turn) else {
                 throw SignOnError.busy
             }
-            defer { self.budget.release(ticket) }
+            defer { self.budget.release(permit) }
             let provider = try await IdentityProvider(integrations, on: meta, deadline: deadline)
             switch request {
             case .begin(let flow): return try await Self.begin(flow, provider)

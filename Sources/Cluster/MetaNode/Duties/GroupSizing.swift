@@ -65,7 +65,7 @@ struct GroupSizing: LeaderDuty {
                     lead.group,
                     .changeConfiguration(
                         voters: members.voters, learners: members.learners,
-                        ticket: meta.makeTicket()))
+                        requestID: meta.makeRequestID()))
             }
             return false
         }

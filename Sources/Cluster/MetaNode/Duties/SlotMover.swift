@@ -179,10 +179,10 @@ struct SlotMover: LeaderDuty {
         guard let state = self.lead.state else { throw MoveError.over }
         // The watch records the keys that commands write. It begins before the first read, so that
         // no write falls between the two.
-        let ticket = state.watch.begin(move.slots)
-        defer { state.watch.end(ticket) }
+        let handle = state.watch.begin(move.slots)
+        defer { state.watch.end(handle) }
         var batch: UInt64 = 0
-        var copy = try await self.catchUp(move, state, ticket, &batch)
+        var copy = try await self.catchUp(move, state, handle, &batch)
         // Release the slots only if the target has free space. A full group refuses even an empty
         // batch.
         try await self.importBatch(
@@ -193,7 +193,7 @@ struct SlotMover: LeaderDuty {
         let given = self.lead.now
         var gapBytes = 0
         while true {
-            let rows = try await self.read(&copy, state, ticket)
+            let rows = try await self.read(&copy, state, handle)
             if rows.isEmpty || PlantedBug.loseRowsInSlotMove.isPlanted { break }
             guard gapBytes < self.settings.gapBytes else { throw MoveError.overrun }
             gapBytes += Self.sizeBytes(of: rows)
@@ -212,7 +212,7 @@ struct SlotMover: LeaderDuty {
 
     /// Copies the rows until a witness has confirmed the scan, and few changes are left.
     private func catchUp(
-        _ move: SlotMove, _ state: GroupState, _ ticket: SlotWatch.Ticket, _ batch: inout UInt64
+        _ move: SlotMove, _ state: GroupState, _ handle: SlotWatch.Handle, _ batch: inout UInt64
     ) async throws -> SlotCopy {
         let witness = try await Witness.open(
             RowInterval.rows(of: move.slots), of: self.lead.group, on: self.lead.meta)
@@ -222,7 +222,7 @@ struct SlotMover: LeaderDuty {
         var copy = SlotCopy(of: move.slots, in: witness.view)
         var (roundsBehind, pagesRead) = (0, witness.pagesRead)
         while true {
-            let rows = try await self.read(&copy, state, ticket)
+            let rows = try await self.read(&copy, state, handle)
             if !rows.isEmpty { try await self.copy(rows, of: move, &batch) }
             guard copy.hasScannedAll else { continue }
             guard try await witness.confirms(copy.digest) else {
@@ -245,10 +245,10 @@ struct SlotMover: LeaderDuty {
     /// them. In the other order, a write between the two would be sent with its old value, and
     /// never again.
     private func read(
-        _ copy: inout SlotCopy, _ state: GroupState, _ ticket: SlotWatch.Ticket
+        _ copy: inout SlotCopy, _ state: GroupState, _ handle: SlotWatch.Handle
     ) async throws -> [ImportedRow] {
         guard await self.lead.isLeading else { throw MoveError.over }
-        guard let written = state.watch.take(ticket) else { throw MoveError.overrun }
+        guard let written = state.watch.take(handle) else { throw MoveError.overrun }
         let before = copy
         let limit = self.settings.pieceBytes
         let (after, rows) = try await self.lead.blocking {

@@ -26,27 +26,27 @@ final class SlotWatch: Sendable {
     private let state = Mutex(State())
 
     /// Identifies the current mover. A later mover invalidates it.
-    struct Ticket { fileprivate let number: UInt64 }
+    struct Handle { fileprivate let number: UInt64 }
 
-    func begin(_ slots: SlotRange) -> Ticket {
+    func begin(_ slots: SlotRange) -> Handle {
         self.state.withLock { state in
             defer { state.nextNumber += 1 }
             state.watched = Watched(number: state.nextNumber, slots: slots)
-            return Ticket(number: state.nextNumber)
+            return Handle(number: state.nextNumber)
         }
     }
 
-    func end(_ ticket: Ticket) {
+    func end(_ handle: Handle) {
         self.state.withLock { state in
-            if state.watched?.number == ticket.number { state.watched = nil }
+            if state.watched?.number == handle.number { state.watched = nil }
         }
     }
 
     /// Returns the keys written since the last call, or `nil` if some were dropped and the copy
     /// must restart.
-    func take(_ ticket: Ticket) -> [SlotRowName]? {
+    func take(_ handle: Handle) -> [SlotRowName]? {
         self.state.withLock { state in
-            guard let watched = state.watched, watched.number == ticket.number, !watched.isOverrun
+            guard let watched = state.watched, watched.number == handle.number, !watched.isOverrun
             else { return nil }
             state.watched?.written = []
             return watched.written

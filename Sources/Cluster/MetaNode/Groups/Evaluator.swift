@@ -22,7 +22,7 @@ final class Evaluator {
     struct Proposal {
         let request: ProposeRequest
         /// Identifies the call, which proposals of any tenants may share.
-        let ticket: UInt64
+        let requestID: UInt64
         let tenant: Tenant
         let arrival: Instant
         /// See `CommandTable.urgentTags`.
@@ -95,11 +95,13 @@ final class Evaluator {
     func evaluated(_ outcome: Outcome) { self.running?.outcome = outcome }
 
     /// Cancels one call. Commands that are being evaluated may still be logged.
-    func giveUp(_ ticket: UInt64) {
-        for proposal in self.waiting where proposal.ticket == ticket { proposal.reply?.send(nil) }
-        self.waiting.removeAll { $0.ticket == ticket }
+    func giveUp(_ requestID: UInt64) {
+        for proposal in self.waiting where proposal.requestID == requestID {
+            proposal.reply?.send(nil)
+        }
+        self.waiting.removeAll { $0.requestID == requestID }
         for place in self.running?.proposals.indices ?? 0..<0
-        where self.running?.proposals[place].ticket == ticket {
+        where self.running?.proposals[place].requestID == requestID {
             self.running?.proposals[place].reply.take()?.send(nil)
         }
     }
@@ -192,7 +194,7 @@ final class Evaluator {
             let cost = rows.reduce(next.sizeBytes / Self.bytesPerRow, +)
             costs.append((next.tenant, next.isUrgent, cost))
             batch.waiters.append(
-                .init(ticket: next.ticket, results: own, cost: cost, reply: next.reply))
+                .init(requestID: next.requestID, results: own, cost: cost, reply: next.reply))
             (results, rest) = (results.dropFirst(own.count), rest.dropFirst())
         }
         let now = meta.environment.now
@@ -200,21 +202,21 @@ final class Evaluator {
         self.wasFull = !rest.isEmpty
         self.waiting.insert(contentsOf: rest.filter { $0.reply != nil }, at: 0)
         self.splitCalls(after: batch)
-        let ticket = meta.makeTicket()
-        driver.waiters.proposed(batch, ticket: ticket)
+        let requestID = meta.makeRequestID()
+        driver.waiters.proposed(batch, requestID: requestID)
         meta.counters.commandsProposed.add(UInt64(evaluation.results.count))
         meta.counters.duplicateCommands.add(UInt64(evaluation.duplicateCommands))
         meta.counters.entriesProposed.add()
-        meta.step(driver.group, .propose(payloads: [evaluation.payload], ticket: ticket))
+        meta.step(driver.group, .propose(payloads: [evaluation.payload], requestID: requestID))
     }
 
     /// Returns the waiting proposals whose calls have results, which must not wait for them.
     private func splitCalls(after batch: ProposedBatch) {
         guard !self.waiting.isEmpty, !PlantedBug.waitForWholeCall.isPlanted else { return }
-        let logged = Set(batch.waiters.lazy.map(\.ticket))
+        let logged = Set(batch.waiters.lazy.map(\.requestID))
         for index in self.waiting.indices {
             guard let reply = self.waiting[index].reply, reply.isShared,
-                reply.isAwaited || logged.contains(self.waiting[index].ticket)
+                reply.isAwaited || logged.contains(self.waiting[index].requestID)
             else { continue }
             self.waiting[index].refuse(.split)
         }

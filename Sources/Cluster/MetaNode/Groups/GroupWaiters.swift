@@ -5,11 +5,11 @@ import Primitives
 
 /// The callers that wait for one group's proposals and reads.
 struct GroupWaiters {
-    /// Proposals that the replica has not accepted yet, by ticket.
+    /// Proposals that the replica has not accepted yet, by request ID.
     private var proposing: [UInt64: ProposedBatch] = [:]
     /// Proposals in the log, by index. Each completes when its index is applied.
     private var inLog: [LogIndex: (term: Term, batch: ProposedBatch)] = [:]
-    /// Reads that wait for a read index, by ticket.
+    /// Reads that wait for a read index, by request ID.
     private var reading: [UInt64: ReadWaiter] = [:]
     /// Reads that wait for their index to be applied.
     private var awaitingApply: [(index: LogIndex, waiter: ReadWaiter)] = []
@@ -17,13 +17,13 @@ struct GroupWaiters {
     // MARK: Proposals
 
     /// Registers a batch that was passed to the replica.
-    mutating func proposed(_ batch: ProposedBatch, ticket: UInt64) {
-        self.proposing[ticket] = batch
+    mutating func proposed(_ batch: ProposedBatch, requestID: UInt64) {
+        self.proposing[requestID] = batch
     }
 
     /// Records that the replica appended or refused a proposal.
     mutating func take(_ answer: ProposalResult) {
-        guard var batch = self.proposing.removeValue(forKey: answer.ticket) else { return }
+        guard var batch = self.proposing.removeValue(forKey: answer.requestID) else { return }
         switch answer.outcome {
         case .appended(let term, let first):
             // A leader that was deposed, lost part of its log and was re-elected can reuse an
@@ -53,7 +53,7 @@ struct GroupWaiters {
 
     /// Completes all proposals with an unknown outcome.
     mutating func endProposals() {
-        for ticket in self.proposing.keys.sorted() { self.proposing[ticket]?.answerAll(nil) }
+        for requestID in self.proposing.keys.sorted() { self.proposing[requestID]?.answerAll(nil) }
         for index in self.inLog.keys.sorted() { self.inLog[index]?.batch.answerAll(nil) }
         self.proposing = [:]
         self.inLog = [:]
@@ -62,10 +62,10 @@ struct GroupWaiters {
     // MARK: Reads
 
     /// Registers a read that waits for a read index.
-    mutating func asked(_ waiter: ReadWaiter) { self.reading[waiter.ticket] = waiter }
+    mutating func asked(_ waiter: ReadWaiter) { self.reading[waiter.requestID] = waiter }
 
     mutating func take(_ answer: ReadIndexResult, applied: LogIndex) {
-        guard let waiter = self.reading.removeValue(forKey: answer.ticket) else { return }
+        guard let waiter = self.reading.removeValue(forKey: answer.requestID) else { return }
         switch answer.outcome {
         case .ready(let index) where !waiter.isAppliedFirst:
             waiter.answer.resume(returning: .success(index))
@@ -95,15 +95,15 @@ struct GroupWaiters {
     // MARK: Cancellation
 
     /// Cancels one wait. A command that is already in the log may still be applied.
-    mutating func giveUp(_ ticket: UInt64) {
-        if let waiter = self.reading.removeValue(forKey: ticket) {
+    mutating func giveUp(_ requestID: UInt64) {
+        if let waiter = self.reading.removeValue(forKey: requestID) {
             waiter.answer.resume(returning: .failure(.timedOut))
         }
-        if let place = self.awaitingApply.firstIndex(where: { $0.waiter.ticket == ticket }) {
+        if let place = self.awaitingApply.firstIndex(where: { $0.waiter.requestID == requestID }) {
             let (_, waiter) = self.awaitingApply.remove(at: place)
             waiter.answer.resume(returning: .failure(.timedOut))
         }
-        for index in self.inLog.keys.sorted() { self.inLog[index]?.batch.giveUp(ticket) }
+        for index in self.inLog.keys.sorted() { self.inLog[index]?.batch.giveUp(requestID) }
     }
 
     /// Cancels all waits: proposals get an unknown outcome, and reads time out.
@@ -121,7 +121,7 @@ struct GroupWaiters {
 /// Commands that share one entry, and the callers that proposed them.
 struct ProposedBatch {
     struct Waiter {
-        let ticket: UInt64
+        let requestID: UInt64
         /// What the commands yielded when they were evaluated.
         let results: [CommandResult]
         let cost: Int
@@ -135,15 +135,15 @@ struct ProposedBatch {
         for position in self.waiters.indices { self.waiters[position].reply.take()?.send(answer) }
     }
 
-    mutating func giveUp(_ ticket: UInt64) {
-        for position in self.waiters.indices where self.waiters[position].ticket == ticket {
+    mutating func giveUp(_ requestID: UInt64) {
+        for position in self.waiters.indices where self.waiters[position].requestID == requestID {
             self.waiters[position].reply.take()?.send(nil)
         }
     }
 }
 
 struct ReadWaiter {
-    let ticket: UInt64
+    let requestID: UInt64
     /// Whether to wait until this replica has applied the read index.
     let isAppliedFirst: Bool
     let answer: UnsafeContinuation<Result<LogIndex, GroupRefusal>, Never>

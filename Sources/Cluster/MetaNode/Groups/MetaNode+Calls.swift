@@ -184,7 +184,7 @@ extension MetaNode {
     private nonisolated func propose(
         _ requests: [(call: ProposeRequest, tenant: Tenant)], in group: GroupID
     ) async -> [ProposeResponse?] {
-        let (ticket, now) = (self.makeTicket(), self.environment.now)
+        let (requestID, now) = (self.makeRequestID(), self.environment.now)
         return await withTaskCancellationHandler {
             await withUnsafeContinuation { caller in
                 let replies = ProposalReply.make(count: requests.count, to: caller)
@@ -193,15 +193,15 @@ extension MetaNode {
                         CommandTable.urgentTags.contains(CatalogCommand.peek($0).tag)
                     }
                     return Evaluator.Proposal(
-                        request: request.call, ticket: ticket, tenant: request.tenant,
+                        request: request.call, requestID: requestID, tenant: request.tenant,
                         arrival: now, isUrgent: isUrgent, reply: reply)
                 }
                 self.post(.propose(proposals))
                 // If the task was already cancelled, `onCancel` ran before the proposal was posted.
-                if Task.isCancelled { self.post(.giveUp(group, ticket: ticket)) }
+                if Task.isCancelled { self.post(.giveUp(group, requestID: requestID)) }
             }
         } onCancel: {
-            self.post(.giveUp(group, ticket: ticket))
+            self.post(.giveUp(group, requestID: requestID))
         }
     }
 
@@ -320,15 +320,15 @@ extension MetaNode {
     nonisolated func readIndex(
         of group: GroupID, for follower: NodeID? = nil
     ) async -> Result<LogIndex, GroupRefusal> {
-        let ticket = self.makeTicket()
+        let requestID = self.makeRequestID()
         self.counters.readIndexes.add()
         return await withTaskCancellationHandler {
             await withUnsafeContinuation { answer in
-                self.post(.read(group, ticket: ticket, follower: follower, answer))
-                if Task.isCancelled { self.post(.giveUp(group, ticket: ticket)) }
+                self.post(.read(group, requestID: requestID, follower: follower, answer))
+                if Task.isCancelled { self.post(.giveUp(group, requestID: requestID)) }
             }
         } onCancel: {
-            self.post(.giveUp(group, ticket: ticket))
+            self.post(.giveUp(group, requestID: requestID))
         }
     }
 

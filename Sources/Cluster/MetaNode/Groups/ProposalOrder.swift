@@ -26,7 +26,7 @@ package struct ProposalOrder {
     private var queue = FairQueue(capacity: 1, maxWaiting: .max)
     /// The queue's demands: one for each tenant of the last `arrange`.
     private var demands: [FairQueue.Demand] = []
-    private var lastTicket: UInt64 = 0
+    private var lastPermit: UInt64 = 0
     private var lastName: String?
     private var sharedUntil: Instant?
     private var restingUntil: [String: Instant] = [:]
@@ -81,9 +81,9 @@ package struct ProposalOrder {
                 lines[tenant, default: []].append(index)
             }
             guard known.insert(tenant).inserted else { continue }
-            self.lastTicket += 1
+            self.lastPermit += 1
             let demand = FairQueue.Demand(
-                ticket: self.lastTicket, tenant: tenant, size: 0, cost: Self.turnCost)
+                permit: self.lastPermit, tenant: tenant, size: 0, cost: Self.turnCost)
             self.demands.append(demand)
             _ = self.queue.append(demand)
         }

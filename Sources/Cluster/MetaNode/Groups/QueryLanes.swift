@@ -47,15 +47,15 @@ final class QueryLanes: Sendable {
         let lane: BlockingLane = kind == .lookups ? .lookup : kind == .scans ? .scan : .search
         let budget = kind == .lookups ? self.lookups : kind == .scans ? self.scans : self.searches
         let (arrival, isTenant) = (environment.now, TenantContext.current.tenant != .system)
-        let ticket = isTenant ? await budget.take(1, on: loop, by: arrival + Self.maxWait) : nil
-        if isTenant, ticket == nil { throw GroupRefusal.busy }
+        let permit = isTenant ? await budget.take(1, on: loop, by: arrival + Self.maxWait) : nil
+        if isTenant, permit == nil { throw GroupRefusal.busy }
         var turn: SearchIndexes.Turn?
         if kind == .searches, let search = query.query as? SearchQuery {
             turn = await self.indexes.turn(at: search.drive, on: loop, by: arrival + Self.maxWait)
             guard turn != nil else {
-                guard let ticket else { throw GroupRefusal.busy }
-                budget.release(ticket)
-                // A tenant's own excess waits for the ticket, so others are to blame for this.
+                guard let permit else { throw GroupRefusal.busy }
+                budget.release(permit)
+                // A tenant's own excess waits for the permit, so others are to blame for this.
                 return QueryAnswer(CatalogAnswer.skippedSearch, applied: applied, cost: 0)
             }
         }
@@ -84,7 +84,7 @@ final class QueryLanes: Sendable {
         }
         self.unanswered.withLock { $0 = nil }
         if let turn { self.indexes.end(turn, charging: rows) }
-        if let ticket { budget.release(ticket, charging: rows) }
+        if let permit { budget.release(permit, charging: rows) }
         self.costs.answered(query, rows: rows)
         if case .failure(.aborted) = result {
             throw rows > CatalogLimits.rowsPerQuery ? GroupRefusal.overBudget : GroupRefusal.busy

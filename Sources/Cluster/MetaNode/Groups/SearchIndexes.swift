@@ -13,7 +13,7 @@ final class SearchIndexes: Sendable {
     struct Turn: Sendable {
         fileprivate let drive: BucketName
         fileprivate let budget: FairBudget
-        fileprivate let ticket: FairBudget.Ticket
+        fileprivate let permit: FairBudget.Permit
 
         var isAwaited: Bool { self.budget.hasWaiters }
     }
@@ -31,15 +31,15 @@ final class SearchIndexes: Sendable {
             queues[drive] = (budget: queue.budget, count: queue.count + 1)
             return queue.budget
         }
-        guard let ticket = await budget.take(1, on: loop, by: deadline) else {
+        guard let permit = await budget.take(1, on: loop, by: deadline) else {
             self.leave(drive)
             return nil
         }
-        return Turn(drive: drive, budget: budget, ticket: ticket)
+        return Turn(drive: drive, budget: budget, permit: permit)
     }
 
     func end(_ turn: Turn, charging rows: Int) {
-        turn.budget.release(turn.ticket, charging: rows)
+        turn.budget.release(turn.permit, charging: rows)
         self.leave(turn.drive)
     }
 

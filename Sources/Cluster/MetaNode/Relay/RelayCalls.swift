@@ -9,7 +9,7 @@ import Telemetry
 ///
 /// The relay passes messages between the browsers that edit one file together. They may be
 /// connected to different edges, so they meet at the leader of the drive's group. Each open editor
-/// is a *member* of the file's channel, and is identified by its ticket.
+/// is a *member* of the file's channel, and is identified by its token.
 final class RelayCalls: Sendable {
     private struct State: Sendable {
         var table = RelayTable()
@@ -36,13 +36,13 @@ final class RelayCalls: Sendable {
     }
 
     func answer(_ call: RelayCall, on meta: MetaNode) async throws -> RelayAnswer {
-        let ticket = call.ticket
+        let token = call.token
         switch call.action {
         case .join(let member):
             try await Self.requireLeading(call.file.drive.slot, in: call.group, on: meta)
             let (tenant, now) = (TenantContext.current.tenant, meta.environment.now)
             let id = self.update {
-                $0.join(member, to: call.file, in: call.group, ticket: ticket, of: tenant, at: now)
+                $0.join(member, to: call.file, in: call.group, token: token, of: tenant, at: now)
             }
             if !self.state.withLock({ exchange(&$0.isSweeping, with: true) }) {
                 meta.loop.spawn { await self.sweep(on: meta) }
@@ -50,17 +50,17 @@ final class RelayCalls: Sendable {
             return RelayAnswer(id: id)
         case .send:
             self.messages.add(UInt64(call.messages.count))
-            return self.update { $0.send(call.messages, from: ticket, at: meta.environment.now) }
+            return self.update { $0.send(call.messages, from: token, at: meta.environment.now) }
         case .receive(let hold):
             let waiter = OneShot<Bool>()
             let end = meta.environment.now + min(max(hold, .zero), RelayCall.maxHold)
-            self.update { $0.wait(for: ticket, until: end, with: waiter) }
+            self.update { $0.wait(for: token, until: end, with: waiter) }
             _ = await waiter.receive(on: meta.loop, by: end)
             // The connection to the edge has closed, so the others should see its editor leave.
-            if Task.isCancelled { self.update { $0.remove(ticket) } }
-            return self.update { $0.take(for: ticket, at: meta.environment.now) }
+            if Task.isCancelled { self.update { $0.remove(token) } }
+            return self.update { $0.take(for: token, at: meta.environment.now) }
         case .leave:
-            self.update { $0.remove(ticket) }
+            self.update { $0.remove(token) }
             return RelayAnswer(id: nil)
         }
     }
@@ -90,7 +90,7 @@ final class RelayCalls: Sendable {
         while isNeeded {
             do { try await meta.loop.sleep(for: Self.sweepPeriod) } catch { return }
             var isLed: [GroupID: [Slot: Bool]] = [:]
-            for (ticket, key) in self.update({ $0.memberships }) {
+            for (token, key) in self.update({ $0.memberships }) {
                 let (slot, group) = (key.file.drive.slot, key.group)
                 if isLed[group]?[slot] == nil {
                     do {
@@ -98,7 +98,7 @@ final class RelayCalls: Sendable {
                         isLed[group, default: [:]][slot] = true
                     } catch { isLed[group, default: [:]][slot] = false }
                 }
-                if isLed[group]?[slot] == false { self.update { $0.remove(ticket) } }
+                if isLed[group]?[slot] == false { self.update { $0.remove(token) } }
             }
             self.update { $0.expire(at: meta.environment.now) }
             isNeeded = self.state.withLock { state -> Bool in

@@ -35,7 +35,7 @@ package struct RelayTable: Sendable {
 
     private struct Channel: Sendable {
         /// The members, in the order of their IDs.
-        var tickets: [UInt64] = []
+        var tokens: [UInt64] = []
         var lastID: UInt32 = 0
         var sizeBytes = 0
     }
@@ -83,9 +83,9 @@ package struct RelayTable: Sendable {
     package init(_ limits: Limits = Limits()) { self.limits = limits }
 
     package var memberCount: Int { self.members.count }
-    /// The members' tickets in ascending order, with their channels.
-    var memberships: [(ticket: UInt64, key: Key)] {
-        self.members.map { (ticket: $0.key, key: $0.value.key) }.sorted { $0.ticket < $1.ticket }
+    /// The members' tokens in ascending order, with their channels.
+    var memberships: [(token: UInt64, key: Key)] {
+        self.members.map { (token: $0.key, key: $0.value.key) }.sorted { $0.token < $1.token }
     }
 
     // MARK: Members
@@ -93,21 +93,21 @@ package struct RelayTable: Sendable {
     /// Adds a member, and returns its ID, or `nil` if there are too many or its tenant is far
     /// beyond the rate limit. It may be repeated.
     package mutating func join(
-        _ profile: RelayMember, to file: DriveItem, in group: GroupID, ticket: UInt64,
+        _ profile: RelayMember, to file: DriveItem, in group: GroupID, token: UInt64,
         of tenant: Tenant, at now: Instant
     ) -> UInt32? {
-        if let known = self.members[ticket] { return known.profile.id }
+        if let known = self.members[token] { return known.profile.id }
         let key = Key(file: file, group: group)
         let all = Array(self.members.keys)
-        let scopes: [(tickets: [UInt64], limit: Int)] = [
-            (self.channels[key]?.tickets ?? [], self.limits.channelMembers),
-            (self.tickets(of: tenant.name), self.limits.tenantMembers),
+        let scopes: [(tokens: [UInt64], limit: Int)] = [
+            (self.channels[key]?.tokens ?? [], self.limits.channelMembers),
+            (self.tokens(of: tenant.name), self.limits.tenantMembers),
             (all, self.limits.nodeMembers),
         ]
         // Nobody is removed for a newcomer whom another limit refuses.
         var victims: [UInt64] = []
         for scope in scopes {
-            let rest = scope.tickets.filter { !victims.contains($0) }
+            let rest = scope.tokens.filter { !victims.contains($0) }
             guard rest.count >= scope.limit else { continue }
             let losers = self.tree(of: rest) { _ in 1 }.victims(for: tenant.path[...])
             guard let victim = self.slowest(among: losers) else { return nil }
@@ -121,78 +121,78 @@ package struct RelayTable: Sendable {
         for victim in victims { self.evict(victim) }
         var (channel, profile) = (self.channels[key] ?? Channel(), profile)
         channel.lastID &+= 1
-        channel.tickets.append(ticket)
+        channel.tokens.append(token)
         profile.id = channel.lastID
         self.channels[key] = channel
-        self.members[ticket] = Member(
+        self.members[token] = Member(
             key: key, tenant: tenant, profile: profile, expires: now + Self.gracePeriod)
         self.queueList(of: key)
         return profile.id
     }
 
-    private func tickets(of name: String) -> [UInt64] {
+    private func tokens(of name: String) -> [UInt64] {
         self.members.compactMap { $0.value.tenant.name == name ? $0.key : nil }
     }
 
-    private func tree(of tickets: [UInt64], weight: (Member) -> Int) -> FairnessTree<UInt64> {
-        tickets.reduce(into: FairnessTree()) { tree, ticket in
-            guard let member = self.members[ticket] else { return }
-            tree.add(ticket, at: member.tenant.path[...], weight: weight(member))
+    private func tree(of tokens: [UInt64], weight: (Member) -> Int) -> FairnessTree<UInt64> {
+        tokens.reduce(into: FairnessTree()) { tree, token in
+            guard let member = self.members[token] else { return }
+            tree.add(token, at: member.tenant.path[...], weight: weight(member))
         }
     }
 
     /// Returns the member with the longest queue.
-    private func slowest(among tickets: [UInt64]) -> UInt64? {
-        let queues: [(Int, UInt64)] = tickets.map { (self.members[$0]?.queuedBytes ?? 0, $0) }
+    private func slowest(among tokens: [UInt64]) -> UInt64? {
+        let queues: [(Int, UInt64)] = tokens.map { (self.members[$0]?.queuedBytes ?? 0, $0) }
         return queues.max { $0 < $1 }?.1
     }
 
-    private mutating func evict(_ ticket: UInt64?) {
-        guard let ticket else { return }
+    private mutating func evict(_ token: UInt64?) {
+        guard let token else { return }
         self.evictions += 1
-        self.remove(ticket)
+        self.remove(token)
     }
 
-    package mutating func remove(_ ticket: UInt64) {
-        while self.pop(for: ticket) != nil {}
-        guard let member = self.members.removeValue(forKey: ticket) else { return }
+    package mutating func remove(_ token: UInt64) {
+        while self.pop(for: token) != nil {}
+        guard let member = self.members.removeValue(forKey: token) else { return }
         member.waiter?.send(true)
-        self.channels[member.key]?.tickets.removeAll { $0 == ticket }
-        if self.channels[member.key]?.tickets.isEmpty == true { self.channels[member.key] = nil }
+        self.channels[member.key]?.tokens.removeAll { $0 == token }
+        if self.channels[member.key]?.tokens.isEmpty == true { self.channels[member.key] = nil }
         self.queueList(of: member.key)
     }
 
     /// Removes the members whose edges have stopped asking.
     package mutating func expire(at now: Instant) {
-        for ticket in self.members.filter({ $0.value.expires <= now }).keys.sorted() {
-            self.remove(ticket)
+        for token in self.members.filter({ $0.value.expires <= now }).keys.sorted() {
+            self.remove(token)
         }
         self.buckets = self.buckets.filter { $0.value.values.contains { !$0.isFull(at: now) } }
     }
 
     private mutating func queueList(of key: Key) {
-        for ticket in self.channels[key]?.tickets ?? [] {
-            self.members[ticket]?.needsList = true
-            self.members[ticket]?.waiter?.send(true)
+        for token in self.channels[key]?.tokens ?? [] {
+            self.members[token]?.needsList = true
+            self.members[token]?.waiter?.send(true)
         }
     }
 
     // MARK: Messages
 
     /// Queues messages for those who are members now, unless the sender is no longer one.
-    package mutating func send(_ batch: [RelayMessage], from ticket: UInt64, at now: Instant)
+    package mutating func send(_ batch: [RelayMessage], from token: UInt64, at now: Instant)
         -> RelayAnswer
     {
-        guard let key = self.members[ticket]?.key, let author = self.members[ticket]?.profile.id,
-            let tenant = self.members[ticket]?.tenant
+        guard let key = self.members[token]?.key, let author = self.members[token]?.profile.id,
+            let tenant = self.members[token]?.tenant
         else { return RelayAnswer(id: nil) }
         guard let pause = self.charge(tenant, for: batch.map(\.costBytes), in: key, at: now) else {
-            self.evict(ticket)
+            self.evict(token)
             return RelayAnswer(id: nil)
         }
         for sent in batch {
-            let readers = (self.channels[key]?.tickets ?? []).filter { other in
-                guard other != ticket, let id = self.members[other]?.profile.id else {
+            let readers = (self.channels[key]?.tokens ?? []).filter { other in
+                guard other != token, let id = self.members[other]?.profile.id else {
                     return false
                 }
                 // A broadcast names the highest ID that its sender knew. So a member who has joined
@@ -203,7 +203,7 @@ package struct RelayTable: Sendable {
                 isDirect: sent.isDirect, member: author, payload: sent.payload)
             if !readers.isEmpty { self.queue(stamped, for: readers, in: key) }
         }
-        var answer = RelayAnswer(id: self.members[ticket]?.profile.id)
+        var answer = RelayAnswer(id: self.members[token]?.profile.id)
         answer.pause = pause
         return answer
     }
@@ -212,7 +212,7 @@ package struct RelayTable: Sendable {
     private mutating func charge(
         _ tenant: Tenant, for costsBytes: [Int], in key: Key, at now: Instant
     ) -> Duration? {
-        let fanOut = Self.readerOverheadBytes * (self.channels[key]?.tickets.count ?? 0)
+        let fanOut = Self.readerOverheadBytes * (self.channels[key]?.tokens.count ?? 0)
         let cost = costsBytes.reduce(Self.batchOverheadBytes) { $0 + $1 + fanOut }
         var sending = self.buckets[tenant.name, default: [:]].filter { !$0.value.isFull(at: now) }
         let payer = Self.payer(for: tenant, among: sending)
@@ -253,11 +253,11 @@ package struct RelayTable: Sendable {
         }
         // Each round removes a member, and bytes exist only in members' queues.
         while (self.channels[key]?.sizeBytes ?? 0) > self.limits.channelBytes {
-            self.evict(self.slowest(among: self.channels[key]?.tickets ?? []))
+            self.evict(self.slowest(among: self.channels[key]?.tokens ?? []))
         }
         for tenant in tenants {
             while self.tenantBytes[tenant, default: 0] > self.limits.tenantBytes {
-                let tree = self.tree(of: self.tickets(of: tenant), weight: \.queuedBytes)
+                let tree = self.tree(of: self.tokens(of: tenant), weight: \.queuedBytes)
                 self.evict(self.slowest(among: tree.victims))
             }
         }
@@ -268,39 +268,39 @@ package struct RelayTable: Sendable {
     }
 
     /// Has `waiter` signaled once `take` has something to report, which may be now.
-    package mutating func wait(for ticket: UInt64, until end: Instant, with waiter: OneShot<Bool>) {
-        guard self.members[ticket]?.needsList == false, self.members[ticket]?.queue.isEmpty == true
+    package mutating func wait(for token: UInt64, until end: Instant, with waiter: OneShot<Bool>) {
+        guard self.members[token]?.needsList == false, self.members[token]?.queue.isEmpty == true
         else { return waiter.send(true) }
-        self.members[ticket]?.waiter = waiter
-        self.members[ticket]?.expires = end + Self.gracePeriod
+        self.members[token]?.waiter = waiter
+        self.members[token]?.expires = end + Self.gracePeriod
     }
 
     /// Removes and returns a member's next batch.
-    package mutating func take(for ticket: UInt64, at now: Instant) -> RelayAnswer {
-        var answer = RelayAnswer(id: self.members[ticket]?.profile.id)
-        if let member = self.members[ticket], member.needsList {
-            let tickets = self.channels[member.key]?.tickets ?? []
-            answer.members = tickets.compactMap { self.members[$0]?.profile }
+    package mutating func take(for token: UInt64, at now: Instant) -> RelayAnswer {
+        var answer = RelayAnswer(id: self.members[token]?.profile.id)
+        if let member = self.members[token], member.needsList {
+            let tokens = self.channels[member.key]?.tokens ?? []
+            answer.members = tokens.compactMap { self.members[$0]?.profile }
         }
-        self.members[ticket]?.needsList = false
-        self.members[ticket]?.waiter = nil
-        self.members[ticket]?.expires = now + Self.gracePeriod
+        self.members[token]?.needsList = false
+        self.members[token]?.waiter = nil
+        self.members[token]?.expires = now + Self.gracePeriod
         var cost = 0
-        while cost < RelayMessage.batchBytes, let message = self.pop(for: ticket) {
+        while cost < RelayMessage.batchBytes, let message = self.pop(for: token) {
             answer.messages.append(message)
             cost += message.costBytes
         }
         return answer
     }
 
-    private mutating func pop(for ticket: UInt64) -> RelayMessage? {
-        guard let number = self.members[ticket]?.queue.popFirst(),
-            let member = self.members[ticket], let stored = self.messages[number]
+    private mutating func pop(for token: UInt64) -> RelayMessage? {
+        guard let number = self.members[token]?.queue.popFirst(),
+            let member = self.members[token], let stored = self.messages[number]
         else { return nil }
         let cost = stored.message.costBytes
         // An `ArraySlice` keeps the storage of the elements that it has dropped.
-        if member.queue.isEmpty { self.members[ticket]?.queue = [] }
-        self.members[ticket]?.queuedBytes -= cost
+        if member.queue.isEmpty { self.members[token]?.queue = [] }
+        self.members[token]?.queuedBytes -= cost
         let rest = self.tenantBytes[member.tenant.name, default: 0] - cost
         self.tenantBytes[member.tenant.name] = rest == 0 ? nil : rest
         self.messages[number]?.readers -= 1

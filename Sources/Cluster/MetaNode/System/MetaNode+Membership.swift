@@ -86,10 +86,10 @@ extension MetaNode {
                     "to": "\(Configuration(voters: voters, learners: learners))",
                 ])
             self.counters.memberChanges.add()
-            let ticket = self.makeTicket()
+            let requestID = self.makeRequestID()
             self.step(
                 driver.group,
-                .changeConfiguration(voters: voters, learners: learners, ticket: ticket))
+                .changeConfiguration(voters: voters, learners: learners, requestID: requestID))
         case .handOver(let successor):
             self.logger.info(
                 "transferring leadership before leaving the group",

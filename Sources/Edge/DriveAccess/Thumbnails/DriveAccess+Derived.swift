@@ -91,7 +91,7 @@ extension DriveAccess {
     func decodeOnce(
         _ content: ThumbnailDecoder.Content, on loop: any EventLoop, startingBy deadline: Instant,
         isMissing: @Sendable () async throws -> Bool,
-        work: @escaping @Sendable (FairBudget.Ticket) async throws -> Void
+        work: @escaping @Sendable (FairBudget.Permit) async throws -> Void
     ) async throws {
         let (decoder, permits) = (self.thumbnails, self.thumbnails.permits)
         while true {
@@ -116,7 +116,7 @@ extension DriveAccess {
     }
 
     /// Releases a decoder's permit, and charges its time to the tenant.
-    func release(_ permit: FairBudget.Ticket, after duration: Duration) {
+    func release(_ permit: FairBudget.Permit, after duration: Duration) {
         self.thumbnails.permits.release(permit, charging: Int(duration / .milliseconds(1)))
     }
 

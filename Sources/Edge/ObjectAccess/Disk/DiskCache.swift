@@ -21,7 +21,7 @@ package struct DiskCacheSettings: Sendable, Equatable {
 final class DiskCache: Sendable {
     private enum Job {
         case load
-        case write(DiskIndex.Entry, SealedFrames, FairBudget.Ticket)
+        case write(DiskIndex.Entry, SealedFrames, FairBudget.Permit)
         case remove(DiskIndex.Entry)
         case purge
     }
@@ -165,14 +165,14 @@ final class DiskCache: Sendable {
         guard self.isWritable else { return nil }
         let size = SliceFiles.sizeBytes(of: sealed)
         let deadline = loop.now + Self.queueTimeout
-        guard let ticket = await self.queueBudget.take(size, on: loop, by: deadline) else {
+        guard let permit = await self.queueBudget.take(size, on: loop, by: deadline) else {
             if !Task.isCancelled { self.fail(.write, "writes are too slow") }
             return nil
         }
         // Readers find the slice here until `work` has written it.
         self.state.withLock { $0.unwritten[key] = sealed }
         return self.submit(
-            .write(DiskIndex.Entry(key, sizeBytes: size, label: label), sealed, ticket))
+            .write(DiskIndex.Entry(key, sizeBytes: size, label: label), sealed, permit))
     }
 
     /// Deletes all slices, including those that are queued.
@@ -194,9 +194,9 @@ final class DiskCache: Sendable {
         while let (job, done) = self.nextJob() {
             var isDone = false
             do { isDone = try await self.perform(job) } catch { self.fail(.write, "\(error)") }
-            if case .write(let entry, _, let ticket) = job {
+            if case .write(let entry, _, let permit) = job {
                 self.state.withLock { $0.unwritten[entry.key] = nil }
-                self.queueBudget.release(ticket)
+                self.queueBudget.release(permit)
             }
             self.metrics.usedBytes.set(Int64(self.state.withLock { $0.index.usedBytes }))
             done.send(isDone)

@@ -93,8 +93,8 @@ extension ObjectAccess {
             } catch { results[index] = .failure(error) }
         }
         let size = wanted.reduce(0) { $0 + Int($1.request.chunk.plainLength) }
-        if size > 0, let ticket = self.slices.budget.takeNow(size) {
-            defer { self.slices.budget.release(ticket) }
+        if size > 0, let permit = self.slices.budget.takeNow(size) {
+            defer { self.slices.budget.release(permit) }
             let found = await self.chunkReader.read(
                 all: wanted.map { $0.request }, in: bucket.slot, on: loop, deadline: deadline)
             for (chunk, frames) in zip(wanted, found) {

@@ -10,7 +10,7 @@ import Telemetry
 ///
 /// A *slice* is 1 MiB of a chunk, the unit of the caches. For a short range or a slow client, the
 /// reader fetches only some of a slice's frames. A *load* (`SliceLoad`) fetches a slice, or such
-/// frames, once for all readers that want them. From its start to its end, it has a *ticket*: its
+/// frames, once for all readers that want them. From its start to its end, it has a *permit*: its
 /// share of the node's read memory, which is 96 MiB by default.
 ///
 /// The problem is that a fast download needs megabytes fetched ahead, but a client can stop reading
@@ -60,7 +60,7 @@ package final class ObjectReader {
     /// The cursor over the current run of chunks, or `nil` before the first run is loaded.
     private var cursor: SliceCursor?
     /// The fetched frames of the current slice. A strong reference would let a stalled client keep
-    /// them after their ticket was released, so that no budget would count them.
+    /// them after their permit was released, so that no budget would count them.
     private weak var slice: CachedSlice?
     /// The range of those frames in the object, and the means to fetch them. It outlives `slice`.
     private var current: (range: Range<UInt64>, fetch: SliceFetch)?
@@ -83,7 +83,7 @@ package final class ObjectReader {
         self.content = content
         self.slices = slices
         self.loop = loop
-        self.id = slices.budget.newTicket()
+        self.id = slices.budget.newPermit()
         self.usesCache = slices.disk != nil
         self.rest = 0..<head.size
         self.ahead = ReadAhead(self.rest, of: head.size)
@@ -125,7 +125,7 @@ package final class ObjectReader {
         var bytes = try await self.fill()
         if let (range, fetch) = self.current {
             // The caller may keep the bytes for long, and an `ArraySlice` retains its whole slice.
-            // So the slice must count as a loan, and have a ticket even if it came from the cache,
+            // So the slice must count as a loan, and have a permit even if it came from the cache,
             // which may evict it meanwhile.
             let frames = fetch.location.frames(covering: range)
             let load = self.slices.memory.load(frames, of: fetch.location)

@@ -10,7 +10,7 @@ package final class SharedTurn: Sendable {
         struct State {
             var tasks: [SpawnedTask] = []
             var pendingCount = 0
-            var ticket: FairBudget.Ticket?
+            var permit: FairBudget.Permit?
             var isOver = false
         }
 
@@ -18,11 +18,11 @@ package final class SharedTurn: Sendable {
         let decided = OneShot<Bool>()
 
         /// Records the result of a demand, and returns whether it is the one that counts.
-        func finish(with ticket: FairBudget.Ticket?) -> Bool {
+        func finish(with permit: FairBudget.Permit?) -> Bool {
             let decides = self.state.withLock { state in
                 state.pendingCount -= 1
-                guard !state.isOver, ticket != nil || state.pendingCount == 0 else { return false }
-                (state.ticket, state.isOver) = (ticket, true)
+                guard !state.isOver, permit != nil || state.pendingCount == 0 else { return false }
+                (state.permit, state.isOver) = (permit, true)
                 return true
             }
             if decides { self.decided.send(true) }
@@ -49,15 +49,15 @@ package final class SharedTurn: Sendable {
     package func take(
         _ size: Int = 1, from budget: FairBudget, for own: TenantContext, on loop: any EventLoop,
         by deadline: Instant
-    ) async -> FairBudget.Ticket? {
-        if let ticket = budget.takeNow(size, for: own) { return ticket }
+    ) async -> FairBudget.Permit? {
+        if let permit = budget.takeNow(size, for: own) { return permit }
         let demands = Demands()
         let demand = { @Sendable (tenant: Tenant) in
             demands.state.withLock { $0.pendingCount += 1 }
             let context = TenantContext(tenant, meter: own.meter, isAbandoned: own.isAbandoned)
             let task = loop.spawn {
-                let ticket = await budget.take(size, for: context, on: loop, by: deadline)
-                if !demands.finish(with: ticket), let ticket { budget.release(ticket) }
+                let permit = await budget.take(size, for: context, on: loop, by: deadline)
+                if !demands.finish(with: permit), let permit { budget.release(permit) }
             }
             demands.state.withLock { $0.tasks.append(task) }
         }
@@ -74,6 +74,6 @@ package final class SharedTurn: Sendable {
         self.state.withLock { $0.demand = nil }
         let result = demands.state.withLock { exchange(&$0, with: Demands.State(isOver: true)) }
         for task in result.tasks { task.cancel() }
-        return result.ticket
+        return result.permit
     }
 }

@@ -22,8 +22,8 @@ struct SliceFetch: Sendable {
     func startNow(_ load: SliceLoad) -> Bool {
         if load.hasStarted { return true }
         let size = self.location.bytes(of: load.key.frames).count
-        guard let ticket = self.slices.budget.takeNow(size) else { return false }
-        self.start(load, ticket)
+        guard let permit = self.slices.budget.takeNow(size) else { return false }
+        self.start(load, permit)
         return true
     }
 
@@ -37,10 +37,10 @@ struct SliceFetch: Sendable {
         defer { demand?.cancel() }
         if !load.hasStarted {
             demand = self.loop.spawn(for: .current) {
-                let ticket = await self.slices.budget.take(
+                let permit = await self.slices.budget.take(
                     self.location.bytes(of: load.key.frames).count, on: self.loop,
                     by: self.slices.deadline)
-                if let ticket { return self.start(load, ticket) }
+                if let permit { return self.start(load, permit) }
                 // Only this reader fails. Another tenant's reader may still get memory for the
                 // load.
                 if !load.hasStarted { waiter.send(.failure(OverloadError(.readMemory))) }
@@ -52,11 +52,11 @@ struct SliceFetch: Sendable {
     }
 
     /// A fetch that must wait has a task of its own, so the reader that began it may leave.
-    private func start(_ load: SliceLoad, _ ticket: FairBudget.Ticket) {
+    private func start(_ load: SliceLoad, _ permit: FairBudget.Permit) {
         let range = self.location.bytes(of: load.key.frames)
         // The cache holds only whole slices.
         let isKept = self.isCaching && range == self.location.range
-        load.start(ticket, by: self.reader) {
+        load.start(permit, by: self.reader) {
             // Another load may have brought the slice while this one waited for memory.
             if isKept, let slice = self.cachedSlice {
                 load.finish(.success(slice))

@@ -8,20 +8,20 @@ import Synchronization
 ///
 /// When 100 clients ask for the same file, 100 fetches would waste the stores' time and the node's
 /// read memory. But no single reader can own a shared fetch, since its client may leave first. So
-/// the load owns the fetch, the bytes and their *ticket*, which is their share of the read memory.
+/// the load owns the fetch, the bytes and their *permit*, which is their share of the read memory.
 /// Readers keep the load alive. `SliceCache`, in which they find it, and the fetching task refer to
 /// it only weakly.
 ///
 /// Invariants:
 ///
-/// - A load starts at most once, and only with a ticket. Before that it costs no read memory.
-/// - Every ticket that `start` receives is released once: immediately if the load has one already,
+/// - A load starts at most once, and only with a permit. Before that it costs no read memory.
+/// - Every permit that `start` receives is released once: immediately if the load has one already,
 ///   or else when the last reference goes. There is no other cleanup to forget.
 /// - Every waiter gets the outcome, whether it arrives before or after `finish`.
 /// - A load that has failed can't be found again, so later readers make a new attempt.
 ///
 /// For example, ada and ben want slice 3 of a chunk while memory is short. They find the same load,
-/// and each queues for 1 MiB. Ben is served first, and `start` begins the fetch. Ada's ticket
+/// and each queues for 1 MiB. Ben is served first, and `start` begins the fetch. Ada's permit
 /// arrives next, and `start` releases it. Ben disconnects, but ada's reference keeps the fetch
 /// going, and `finish` wakes her. When she moves on to slice 4, `deinit` releases the 1 MiB. Had
 /// she left too, it would also have cancelled the fetch.
@@ -35,9 +35,9 @@ final class SliceLoad: Sendable {
 
     private struct State {
         /// The read memory for the bytes. The load has started once this is set.
-        var ticket: FairBudget.Ticket?
+        var permit: FairBudget.Permit?
         /// A second charge for the same bytes, against the limit on loans. See `lend`.
-        var loan: (budget: FairBudget, ticket: FairBudget.Ticket)?
+        var loan: (budget: FairBudget, permit: FairBudget.Permit)?
         var starter: UInt64?
         var task: SpawnedTask?
         var outcome: Outcome?
@@ -57,14 +57,14 @@ final class SliceLoad: Sendable {
     deinit {
         self.cache.forget(self.key, ObjectIdentifier(self))
         // `forget` compares identities, because a newer load may have this key by now. Nobody waits
-        // for the fetch any more, and a ticket that isn't released here is lost until a restart.
-        let (task, ticket, loan) = self.state.withLock { ($0.task, $0.ticket, $0.loan) }
+        // for the fetch any more, and a permit that isn't released here is lost until a restart.
+        let (task, permit, loan) = self.state.withLock { ($0.task, $0.permit, $0.loan) }
         task?.cancel()
-        if let loan { loan.budget.release(loan.ticket) }
-        if let ticket { self.cache.budget.release(ticket) }
+        if let loan { loan.budget.release(loan.permit) }
+        if let permit { self.cache.budget.release(permit) }
     }
 
-    var hasStarted: Bool { self.state.withLock { $0.ticket != nil } }
+    var hasStarted: Bool { self.state.withLock { $0.permit != nil } }
     /// The reader whose source, and so whose access, the fetch uses. The other readers retry if
     /// that access is denied.
     var starter: UInt64? { self.state.withLock { $0.starter } }
@@ -72,13 +72,13 @@ final class SliceLoad: Sendable {
     /// Whether the source had the frames without waiting.
     var isImmediate: Bool { self.state.withLock { $0.isImmediate } }
 
-    /// Takes over a ticket and calls `fetch`, unless another reader was first.
-    func start(_ ticket: FairBudget.Ticket, by reader: UInt64, _ fetch: () -> SpawnedTask?) {
+    /// Takes over a permit and calls `fetch`, unless another reader was first.
+    func start(_ permit: FairBudget.Permit, by reader: UInt64, _ fetch: () -> SpawnedTask?) {
         let isFirst = self.state.withLock { state in
-            if state.ticket == nil { (state.ticket, state.starter) = (ticket, reader) }
-            return state.ticket == ticket
+            if state.permit == nil { (state.permit, state.starter) = (permit, reader) }
+            return state.permit == permit
         }
-        guard isFirst else { return self.cache.budget.release(ticket) }
+        guard isFirst else { return self.cache.budget.release(permit) }
         // Outside the lock, because `fetch` calls `finish` at once if the frames are at hand.
         let task = fetch()
         self.state.withLock { $0.task = task }

@@ -108,9 +108,9 @@ package final class SliceReader: Sendable {
         _ location: SliceCursor.Location, from source: any ChunkSource, on loop: any EventLoop
     ) async throws -> Bool {
         guard let disk = self.disk, disk.isWritable else { return false }
-        guard let ticket = await self.budget.take(location.range.count, on: loop, by: self.deadline)
+        guard let permit = await self.budget.take(location.range.count, on: loop, by: self.deadline)
         else { throw OverloadError(.readMemory) }
-        defer { self.budget.release(ticket) }
+        defer { self.budget.release(permit) }
         var sealed = self.memory.cachedSlice(location.key)?.sealed
         if sealed == nil {
             let request = try location.request(covering: location.range)

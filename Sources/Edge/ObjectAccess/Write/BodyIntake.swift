@@ -41,7 +41,7 @@ struct BodyIntake {
         let draft: TakeOnce<ChunkDraft>
         let plainBytes: Int
         /// The draft's reservation, to be released with it, or `nil` if the draft is empty.
-        let ticket: FairBudget.Ticket?
+        let permit: FairBudget.Permit?
         let isLast: Bool
     }
 
@@ -56,19 +56,19 @@ struct BodyIntake {
         let first = min(Self.firstBytes, self.bytesLeft(in: draft))
         guard first > 0 else {
             try await self.expectEnd(of: source)
-            return Arrived(draft: TakeOnce(draft), plainBytes: 0, ticket: nil, isLast: true)
+            return Arrived(draft: TakeOnce(draft), plainBytes: 0, permit: nil, isLast: true)
         }
-        let ticket = try await self.writer.takeMemory(first, on: self.loop, by: deadline)
+        let permit = try await self.writer.takeMemory(first, on: self.loop, by: deadline)
         draft.grow(by: first)
         do {
-            let isLast = try await self.fill(&draft, under: ticket, from: source)
+            let isLast = try await self.fill(&draft, under: permit, from: source)
             let plainBytes = draft.plainBytes
-            if plainBytes == 0 { self.writer.budget.release(ticket) }
+            if plainBytes == 0 { self.writer.budget.release(permit) }
             return Arrived(
                 draft: TakeOnce(draft), plainBytes: plainBytes,
-                ticket: plainBytes == 0 ? nil : ticket, isLast: isLast)
+                permit: plainBytes == 0 ? nil : permit, isLast: isLast)
         } catch {
-            self.writer.budget.release(ticket)
+            self.writer.budget.release(permit)
             throw error
         }
     }
@@ -82,7 +82,7 @@ struct BodyIntake {
 
     /// Reads until the chunk ends, and returns whether the body has ended too.
     private mutating func fill(
-        _ draft: inout ChunkDraft, under ticket: FairBudget.Ticket, from source: any BodySource
+        _ draft: inout ChunkDraft, under permit: FairBudget.Permit, from source: any BodySource
     ) async throws -> Bool {
         let begun = self.loop.now
         var stepBegun = begun
@@ -96,7 +96,7 @@ struct BodyIntake {
                 step = isQuick ? min(4 * step, Self.maxStepBytes) : SealedLayout.frameBytes
                 stepBegun = now
                 let growth = draft.growth(upTo: min(step, remaining))
-                guard self.writer.budget.extend(ticket, by: growth) else {
+                guard self.writer.budget.extend(permit, by: growth) else {
                     self.writer.counters.chunksEndedEarly.add()
                     return false
                 }

@@ -52,7 +52,7 @@ struct BodyUpload {
         let isSmall = first.isLast && first.plainBytes <= self.writer.settings.inlineBytes
         let mayBeInline = self.destination.allowsInline
         if isSmall, mayBeInline || first.plainBytes == 0 {
-            defer { self.writer.budget.release(first.ticket) }
+            defer { self.writer.budget.release(first.permit) }
             let bytes = first.draft.take().joined
             self.digests.update(bytes)
             let finished = try self.digests.finish(self.declared)
@@ -121,7 +121,7 @@ struct BodyUpload {
                     try await self.awaitDigests()
                 } catch { failure = failure ?? error }
             }
-            if let waiting { self.writer.budget.release(waiting.ticket) }
+            if let waiting { self.writer.budget.release(waiting.permit) }
             if failure != nil { group.cancelAll() }
             while let sent = await group.nextResult() { self.take(sent, &failure) }
         }
@@ -153,7 +153,7 @@ struct BodyUpload {
         self.blockChunks?.append(name)
         let names = self.blockChunks ?? []
         group.addTask {
-            defer { writer.budget.release(arrived.ticket) }
+            defer { writer.budget.release(arrived.permit) }
             // Off the event loop, because this takes milliseconds.
             let (sealed, after) = await writer.environment.blocking(.compute) {
                 () -> (SealedChunk, BodyDigests) in
@@ -199,7 +199,7 @@ struct BodyUpload {
         let bound = self.loop.now - self.writer.settings.rowTimeout
         guard let row = self.chunks.takeRow(waitingSince: bound) else { return }
         do { try await self.write(row) } catch {
-            self.writer.budget.release(arrived.ticket)
+            self.writer.budget.release(arrived.permit)
             throw error
         }
     }
@@ -239,6 +239,6 @@ struct BodyUpload {
 }
 
 extension FairBudget {
-    /// Releases the ticket if there is one. An empty chunk has none.
-    fileprivate func release(_ ticket: Ticket?) { if let ticket { self.release(ticket) } }
+    /// Releases the permit if there is one. An empty chunk has none.
+    fileprivate func release(_ permit: Permit?) { if let permit { self.release(permit) } }
 }

@@ -56,8 +56,8 @@ extension BodyWriter {
         guard !bodies.isEmpty else { return [] }
         let (bucket, size) = (open.bucket, bodies.reduce(0) { $0 + $1.bytes.count })
         try await self.admit(DeclaredBody(sizeBytes: UInt64(size)), to: bucket)
-        let ticket = try await self.takeMemory(size, on: loop, by: deadline)
-        defer { self.budget.release(ticket) }
+        let permit = try await self.takeMemory(size, on: loop, by: deadline)
+        defer { self.budget.release(permit) }
         let names = bodies.map { _ in self.cluster.makeChunkName() }
         let sealed = await self.environment.blocking(.compute) {
             () -> [Result<SealedBody, any Error>] in

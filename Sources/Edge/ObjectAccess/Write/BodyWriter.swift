@@ -93,12 +93,12 @@ package struct BodyWriter: Sendable {
 
     /// Waits for upload memory. While the network is slow, it waits past the deadline.
     func takeMemory(_ size: Int, on loop: any EventLoop, by deadline: Instant) async throws
-        -> FairBudget.Ticket
+        -> FairBudget.Permit
     {
         let limit = loop.now + PeerLimits.maxTransferTime
         var end = deadline
         while true {
-            if let ticket = await self.budget.take(size, on: loop, by: end) { return ticket }
+            if let permit = await self.budget.take(size, on: loop, by: end) { return permit }
             // On a slow network, the uploads that hold the memory need minutes to release it.
             guard loop.now >= end, loop.now < limit, self.hasSlowNetwork else { break }
             end = loop.now + self.settings.intakeTimeout
@@ -308,8 +308,8 @@ package struct BodyWriter: Sendable {
         guard let layout = SealedLayout(plainBytes: size),
             let request = FrameRequest(0..<layout.frameCount, of: chunk.reference, key: oldKey)
         else { throw AccessError.broken("chunk \(chunk.reference.name) is empty") }
-        let ticket = try await self.takeMemory(size, on: loop, by: deadline)
-        defer { self.budget.release(ticket) }
+        let permit = try await self.takeMemory(size, on: loop, by: deadline)
+        defer { self.budget.release(permit) }
         let slot = bucket.bucket.name.slot
         let plain: [UInt8]
         do {

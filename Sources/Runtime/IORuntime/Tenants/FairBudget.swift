@@ -2,23 +2,23 @@ import Primitives
 import Synchronization
 
 /// Shares a limited amount of something, such as bytes of memory or running jobs, among tenants.
-/// Callers demand an amount under a ticket, and release the whole ticket.
+/// Callers demand an amount under a permit, and release the whole permit.
 ///
-/// Demands are granted in full, in the order of a `FairQueue`. A granted ticket can grow, but never
-/// waits to grow, because tickets that wait while they hold something could deadlock.
+/// Demands are granted in full, in the order of a `FairQueue`. A granted permit can grow, but never
+/// waits to grow, because permits that wait while they hold something could deadlock.
 public final class FairBudget: Sendable {
-    /// Identifies a demand. Tickets are never reused.
-    public typealias Ticket = UInt64
+    /// Identifies a demand. Permits are never reused.
+    public typealias Permit = UInt64
     private typealias Verdict = @Sendable (_ isGranted: Bool) -> Void
 
     private struct State {
         var queue: FairQueue
-        var held: [Ticket: (tenant: Tenant, size: Int)] = [:]
-        var waiting: [Ticket: (demand: FairQueue.Demand, verdict: Verdict)] = [:]
+        var held: [Permit: (tenant: Tenant, size: Int)] = [:]
+        var waiting: [Permit: (demand: FairQueue.Demand, verdict: Verdict)] = [:]
 
         mutating func grantAtOnce(_ demand: FairQueue.Demand) -> Bool {
             guard self.queue.grantAtOnce(demand) else { return false }
-            self.held[demand.ticket, default: (demand.tenant, 0)].size += demand.size
+            self.held[demand.permit, default: (demand.tenant, 0)].size += demand.size
             return true
         }
     }
@@ -28,7 +28,7 @@ public final class FairBudget: Sendable {
 
     let capacity: Int
     private let resource: SharedResource?
-    private let lastTicket = Atomic<UInt64>(0)
+    private let lastPermit = Atomic<UInt64>(0)
     private let state: Mutex<State>
 
     /// - Parameters:
@@ -69,8 +69,8 @@ public final class FairBudget: Sendable {
 
     func setRationed(_ isRationed: Bool) { self.update { $0.queue.isRationed = isRationed } }
 
-    public func newTicket() -> Ticket {
-        self.lastTicket.wrappingAdd(1, ordering: .relaxed).newValue
+    public func newPermit() -> Permit {
+        self.lastPermit.wrappingAdd(1, ordering: .relaxed).newValue
     }
 
     /// Takes an amount for a tenant, or returns `nil` if it would have to wait.
@@ -78,12 +78,12 @@ public final class FairBudget: Sendable {
     /// - Parameter cost: What the tenant is charged. By default, the size.
     public func takeNow(
         _ size: Int, cost: Int? = nil, for context: TenantContext = .current
-    ) -> Ticket? {
+    ) -> Permit? {
         let demand = FairQueue.Demand(
-            ticket: self.newTicket(), tenant: context.tenant, size: size, cost: cost ?? size)
+            permit: self.newPermit(), tenant: context.tenant, size: size, cost: cost ?? size)
         guard self.state.withLock({ $0.grantAtOnce(demand) }) else { return nil }
         self.record(.used(cost: demand.cost), in: context)
-        return demand.ticket
+        return demand.permit
     }
 
     /// Waits for a tenant's turn, and takes an amount.
@@ -94,10 +94,10 @@ public final class FairBudget: Sendable {
     public func take(
         _ size: Int, cost: Int? = nil, for context: TenantContext = .current,
         on loop: any EventLoop, by deadline: Instant
-    ) async -> Ticket? {
-        if let ticket = self.takeNow(size, cost: cost, for: context) { return ticket }
+    ) async -> Permit? {
+        if let permit = self.takeNow(size, cost: cost, for: context) { return permit }
         let demand = FairQueue.Demand(
-            ticket: self.newTicket(), tenant: context.tenant, size: size, cost: cost ?? size)
+            permit: self.newPermit(), tenant: context.tenant, size: size, cost: cost ?? size)
         let (verdict, began) = (OneShot<Bool>(), loop.now)
         self.enqueue(demand) { verdict.send($0) }
         let isGranted = await verdict.receive(
@@ -105,21 +105,21 @@ public final class FairBudget: Sendable {
         self.record(.waited(loop.now - began), in: context)
         if isGranted == true, !context.isAbandoned() {
             self.record(.used(cost: demand.cost), in: context)
-            return demand.ticket
+            return demand.permit
         }
         if !Task.isCancelled, !context.isAbandoned() { self.record(.refused, in: context) }
         // The demand may have been granted just after the deadline.
-        self.release(demand.ticket)
+        self.release(demand.permit)
         return nil
     }
 
     /// Calls `grant` once an amount is available, possibly before returning. The budget must have
     /// no `maxWaiting`.
     public func demand(
-        _ size: Int, as ticket: Ticket, for tenant: Tenant = .system,
+        _ size: Int, as permit: Permit, for tenant: Tenant = .system,
         grant: @escaping @Sendable () -> Void
     ) {
-        let demand = FairQueue.Demand(ticket: ticket, tenant: tenant, size: size, cost: size)
+        let demand = FairQueue.Demand(permit: permit, tenant: tenant, size: size, cost: size)
         if self.state.withLock({ $0.grantAtOnce(demand) }) { return grant() }
         self.enqueue(demand) { isGranted in
             invariant(isGranted, "an unbounded queue drops nothing")
@@ -127,27 +127,27 @@ public final class FairBudget: Sendable {
         }
     }
 
-    /// Adds to a granted ticket, or returns `false` if that would have to wait.
-    public func extend(_ ticket: Ticket, by size: Int) -> Bool {
+    /// Adds to a granted permit, or returns `false` if that would have to wait.
+    public func extend(_ permit: Permit, by size: Int) -> Bool {
         let isGranted = self.state.withLock { state in
-            guard let tenant = state.held[ticket]?.tenant else { return false }
+            guard let tenant = state.held[permit]?.tenant else { return false }
             return state.grantAtOnce(
-                FairQueue.Demand(ticket: ticket, tenant: tenant, size: size, cost: size))
+                FairQueue.Demand(permit: permit, tenant: tenant, size: size, cost: size))
         }
         if isGranted { self.record(.used(cost: size), in: .current) }
         return isGranted
     }
 
-    /// Releases what a ticket holds, or cancels its waiting demand. An unknown ticket is ignored.
+    /// Releases what a permit holds, or cancels its waiting demand. An unknown permit is ignored.
     ///
     /// - Parameter cost: What the work turned out to cost beyond the first charge.
-    public func release(_ ticket: Ticket, charging cost: Int = 0) {
+    public func release(_ permit: Permit, charging cost: Int = 0) {
         if cost > 0 { self.record(.used(cost: cost), in: .current) }
         self.update { state in
-            if let (tenant, size) = state.held.removeValue(forKey: ticket) {
+            if let (tenant, size) = state.held.removeValue(forKey: permit) {
                 if cost > 0 { state.queue.charge(cost, to: tenant) }
                 state.queue.release(size, of: tenant)
-            } else if let waiter = state.waiting.removeValue(forKey: ticket) {
+            } else if let waiter = state.waiting.removeValue(forKey: permit) {
                 state.queue.remove(waiter.demand)
             }
         }
@@ -156,9 +156,9 @@ public final class FairBudget: Sendable {
     private func enqueue(_ demand: FairQueue.Demand, verdict: @escaping Verdict) {
         var refuse: Verdict?
         self.update { state in
-            state.waiting[demand.ticket] = (demand, verdict)
+            state.waiting[demand.permit] = (demand, verdict)
             guard let dropped = state.queue.append(demand) else { return }
-            refuse = state.waiting.removeValue(forKey: dropped.ticket)?.verdict
+            refuse = state.waiting.removeValue(forKey: dropped.permit)?.verdict
         }
         refuse?(false)
     }
@@ -169,8 +169,8 @@ public final class FairBudget: Sendable {
             change(&state)
             var verdicts: [Verdict?] = []
             while let demand = state.queue.popFirst() {
-                state.held[demand.ticket] = (demand.tenant, demand.size)
-                verdicts.append(state.waiting.removeValue(forKey: demand.ticket)?.verdict)
+                state.held[demand.permit] = (demand.tenant, demand.size)
+                verdicts.append(state.waiting.removeValue(forKey: demand.permit)?.verdict)
             }
             return verdicts
         }

@@ -18,7 +18,7 @@ import Primitives
 public struct FairQueue: Sendable {
     @Memberwise public struct Demand: Equatable, Sendable {
         /// The caller's identifier.
-        public let ticket: UInt64
+        public let permit: UInt64
         public let tenant: Tenant
         /// How much of the capacity is held from the grant until `release`.
         public let size: Int
@@ -50,7 +50,7 @@ public struct FairQueue: Sendable {
             self.waitingCount += change.waitingCount
             guard let name = path.first else {
                 if let demand = change.added { self.demands.append(demand) }
-                if let ticket = change.removed { self.demands.removeOne { $0.ticket == ticket } }
+                if let permit = change.removed { self.demands.removeOne { $0.permit == permit } }
                 return
             }
             var flow = self.divisions.removeValue(forKey: name) ?? Flow()
@@ -190,7 +190,7 @@ public struct FairQueue: Sendable {
 
     /// Withdraws a demand, which must be waiting.
     public mutating func remove(_ demand: Demand) {
-        self.apply(Change(removed: demand.ticket), to: demand.tenant)
+        self.apply(Change(removed: demand.permit), to: demand.tenant)
     }
 
     /// The demand whose turn it is, or `nil` if none can be granted now.
@@ -214,7 +214,7 @@ public struct FairQueue: Sendable {
     public mutating func popFirst() -> Demand? {
         guard let demand = self.first else { return nil }
         let grant = Change(
-            removed: demand.ticket, held: demand.size, cost: demand.cost, isGrant: true)
+            removed: demand.permit, held: demand.size, cost: demand.cost, isGrant: true)
         self.apply(grant, to: demand.tenant)
         return demand
     }
@@ -228,7 +228,7 @@ public struct FairQueue: Sendable {
         // or new demands could overtake the waiting ones forever.
         if self.waitingCount > 0 {
             self.apply(Change(added: demand), to: demand.tenant)
-            let isFirst = self.first?.ticket == demand.ticket
+            let isFirst = self.first?.permit == demand.permit
             self.remove(demand)
             guard isFirst else { return false }
         }
@@ -238,7 +238,7 @@ public struct FairQueue: Sendable {
 
     /// Grants one entry of a table, for which nobody waits.
     public mutating func admit(_ tenant: Tenant) -> Bool {
-        self.grantAtOnce(Demand(ticket: 0, tenant: tenant, size: 1, cost: 0))
+        self.grantAtOnce(Demand(permit: 0, tenant: tenant, size: 1, cost: 0))
     }
 
     /// Returns what granted demands held.

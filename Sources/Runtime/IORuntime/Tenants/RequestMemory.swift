@@ -41,7 +41,7 @@ public final class RequestMemory: Sendable {
 
     private struct Reservation {
         let use: Use
-        let ticket: FairBudget.Ticket
+        let permit: FairBudget.Permit
         let tenant: Tenant
         let sizeBytes: Int
     }
@@ -94,8 +94,8 @@ public final class RequestMemory: Sendable {
         let missing = self.missingBytes(of: sizeBytes, for: use)
         guard missing > 0 else { return true }
         let context = context()
-        guard let ticket = self.pools[use].takeNow(missing, for: context) else { return false }
-        self.add(Reservation(use: use, ticket: ticket, tenant: context.tenant, sizeBytes: missing))
+        guard let permit = self.pools[use].takeNow(missing, for: context) else { return false }
+        self.add(Reservation(use: use, permit: permit, tenant: context.tenant, sizeBytes: missing))
         return true
     }
 
@@ -108,10 +108,10 @@ public final class RequestMemory: Sendable {
         let missing = self.missingBytes(of: sizeBytes, for: use)
         guard missing > 0 else { return }
         let (tenant, end) = (TenantContext.current.tenant, deadline ?? self.loop.now + Self.timeout)
-        guard let ticket = await self.pools[use].take(missing, on: self.loop, by: end) else {
+        guard let permit = await self.pools[use].take(missing, on: self.loop, by: end) else {
             throw OverloadError(.requestMemory)
         }
-        self.add(Reservation(use: use, ticket: ticket, tenant: tenant, sizeBytes: missing))
+        self.add(Reservation(use: use, permit: permit, tenant: tenant, sizeBytes: missing))
     }
 
     /// Waits until it is a tenant's turn to begin a request, or memory is no longer rationed.
@@ -131,10 +131,10 @@ public final class RequestMemory: Sendable {
             }
             let size = Self.taskBytes
             guard
-                let ticket = await self.pools[.task].take(
+                let permit = await self.pools[.task].take(
                     size, for: context, on: self.loop, by: deadline)
             else { continue }
-            self.add(Reservation(use: .task, ticket: ticket, tenant: tenant, sizeBytes: size))
+            self.add(Reservation(use: .task, permit: permit, tenant: tenant, sizeBytes: size))
             break
         }
         return true
@@ -158,11 +158,11 @@ public final class RequestMemory: Sendable {
         // As a division of their own, documents get some reserve beside their tenant's archives.
         let (own, size) = (TenantContext.current, min(total, self.maxBytes(for: .document)))
         let tenant = Tenant(path: own.tenant.path + ["(documents)"])
-        let ticket = await self.pools[.document].take(
+        let permit = await self.pools[.document].take(
             size, for: TenantContext(tenant, meter: own.meter, isAbandoned: own.isAbandoned),
             on: self.loop, by: self.loop.now + Self.timeout)
-        guard let ticket else { throw OverloadError(.requestMemory) }
-        self.add(Reservation(use: .document, ticket: ticket, tenant: own.tenant, sizeBytes: size))
+        guard let permit else { throw OverloadError(.requestMemory) }
+        self.add(Reservation(use: .document, permit: permit, tenant: own.tenant, sizeBytes: size))
     }
 
     /// Accounts for bytes that are about to wait for the client. They exist already, so if this
@@ -220,7 +220,7 @@ public final class RequestMemory: Sendable {
             self.hasReservations.store(!all.isEmpty, ordering: .relaxed)
             return released
         }
-        for reservation in released { self.pools[reservation.use].release(reservation.ticket) }
+        for reservation in released { self.pools[reservation.use].release(reservation.permit) }
     }
 
     /// Whether `mustGiveWay` can be true.

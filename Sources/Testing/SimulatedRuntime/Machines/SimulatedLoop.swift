@@ -59,7 +59,7 @@ private final class Sleeper: @unchecked Sendable {
     private(set) var isCancelled = false
     private unowned let simulator: Simulator
     private var continuation: UnsafeContinuation<Void, Never>?
-    private var ticket: TimerQueue.Ticket?
+    private var timer: TimerQueue.TimerID?
 
     init(_ simulator: Simulator) { self.simulator = simulator }
 
@@ -69,13 +69,13 @@ private final class Sleeper: @unchecked Sendable {
     ) {
         guard !self.isCancelled else { return continuation.resume() }
         self.continuation = continuation
-        self.ticket = self.simulator.schedule(at: due, for: owner) { self.wake() }
+        self.timer = self.simulator.schedule(at: due, for: owner) { self.wake() }
     }
 
     func cancel() {
         self.simulator.confine()
         self.isCancelled = true
-        if let ticket { self.simulator.cancel(ticket) }
+        if let timer { self.simulator.cancel(timer) }
         self.wake()
     }
 

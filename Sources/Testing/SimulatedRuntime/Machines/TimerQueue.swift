@@ -5,8 +5,8 @@ import Primitives
 /// Timers with the same due time fire in a seeded random order, since a real machine doesn't order
 /// them either.
 struct TimerQueue {
-    /// Identifies a timer. Tickets are never reused, so cancelling a fired timer is harmless.
-    struct Ticket: Hashable, Sendable {
+    /// Identifies a timer. IDs are never reused, so cancelling a fired timer is harmless.
+    struct TimerID: Hashable, Sendable {
         fileprivate let cell: Int
         fileprivate let generation: UInt32
     }
@@ -38,7 +38,7 @@ struct TimerQueue {
 
     mutating func insert(
         due: Instant, tieBreak: UInt64, owner: SimulatedEnvironment?, action: @escaping () -> Void
-    ) -> Ticket {
+    ) -> TimerID {
         let cell: Int
         if let free = self.freeCells.popLast() {
             cell = free
@@ -50,16 +50,16 @@ struct TimerQueue {
             Entry(due: due, tieBreak: tieBreak, cell: cell, owner: owner, action: action))
         self.cells[cell].position = self.heap.count - 1
         self.siftUp(self.heap.count - 1)
-        return Ticket(cell: cell, generation: self.cells[cell].generation)
+        return TimerID(cell: cell, generation: self.cells[cell].generation)
     }
 
     mutating func removeFirst() -> Entry? {
         self.heap.isEmpty ? nil : self.remove(at: 0)
     }
 
-    mutating func cancel(_ ticket: Ticket) {
-        let cell = self.cells[ticket.cell]
-        guard cell.generation == ticket.generation, cell.position >= 0 else { return }
+    mutating func cancel(_ timer: TimerID) {
+        let cell = self.cells[timer.cell]
+        guard cell.generation == timer.generation, cell.position >= 0 else { return }
         _ = self.remove(at: cell.position)
     }
 

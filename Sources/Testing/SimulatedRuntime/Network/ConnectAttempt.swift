@@ -10,7 +10,7 @@ final class ConnectAttempt {
     private let loop: SimulatedLoop
     private let deadline: Instant
     private var continuation: UnsafeContinuation<Result<StreamEnd, StreamError>, Never>?
-    private var deadlineTicket: TimerQueue.Ticket?
+    private var deadlineTimer: TimerQueue.TimerID?
     private var pause = Duration.seconds(1)
 
     init(
@@ -33,7 +33,7 @@ final class ConnectAttempt {
             return self.finish(.failure(.unreachable(self.address, errno: 113)))
         }
         if self.deadline < Simulator.never {
-            self.deadlineTicket = self.simulator.schedule(at: self.deadline, for: self.process) {
+            self.deadlineTimer = self.simulator.schedule(at: self.deadline, for: self.process) {
                 self.finish(.failure(.deadlineExceeded))
             }
         }
@@ -41,7 +41,7 @@ final class ConnectAttempt {
     }
 
     private func finish(_ result: Result<StreamEnd, StreamError>) {
-        if let deadlineTicket { self.simulator.cancel(deadlineTicket) }
+        if let deadlineTimer { self.simulator.cancel(deadlineTimer) }
         let continuation = self.continuation.take()
         continuation?.resume(returning: result)
     }

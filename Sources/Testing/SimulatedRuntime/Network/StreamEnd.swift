@@ -33,7 +33,7 @@ final class StreamEnd: @unchecked Sendable {
     private struct Waiter {
         let continuation: UnsafeContinuation<StreamError?, Never>
         /// The deadline's timer, or `nil` if there is no deadline.
-        let ticket: TimerQueue.Ticket?
+        let timer: TimerQueue.TimerID?
     }
 
     init(
@@ -207,16 +207,16 @@ extension StreamEnd {
             invariant(self.waiters[transfer] == nil, "at most one task waits to \(transfer)")
             let due = self.process.time(ofReading: deadline)
             let expire = { self.wake(transfer, .deadlineExceeded) }
-            let ticket =
+            let timer =
                 due < Simulator.never ? simulator.schedule(at: due, for: self.process, expire) : nil
-            self.waiters[transfer] = Waiter(continuation: continuation, ticket: ticket)
+            self.waiters[transfer] = Waiter(continuation: continuation, timer: timer)
         }
         if let error { throw error }
     }
 
     private func wake(_ transfer: Transfer, _ error: StreamError? = nil) {
         guard let waiter = self.waiters.removeValue(forKey: transfer) else { return }
-        if let ticket = waiter.ticket { self.network.simulator.cancel(ticket) }
+        if let timer = waiter.timer { self.network.simulator.cancel(timer) }
         waiter.continuation.resume(returning: error)
     }
 }

@@ -21,27 +21,27 @@ import Testing
         }
 
         @discardableResult
-        mutating func join(_ ticket: UInt64, _ tenant: String, in drive: String = "ada") throws
+        mutating func join(_ token: UInt64, _ tenant: String, in drive: String = "ada") throws
             -> UInt32?
         {
             let file = DriveItem(.root, in: try #require(BucketName(drive)))
             return self.table.join(
-                RelayMember(name: tenant, user: nil), to: file, in: GroupID(1), ticket: ticket,
+                RelayMember(name: tenant, user: nil), to: file, in: GroupID(1), token: token,
                 of: Tenant(path: tenant.split(separator: "/").map { String($0) }),
                 at: RelayTableTests.now)
         }
 
         @discardableResult
-        mutating func send(_ count: Int, from ticket: UInt64) -> RelayAnswer {
+        mutating func send(_ count: Int, from token: UInt64) -> RelayAnswer {
             let message = RelayMessage(
                 isDirect: false, member: .max, payload: [UInt8](repeating: 7, count: 1_000))
             return self.table.send(
-                Array(repeating: message, count: count), from: ticket, at: RelayTableTests.now)
+                Array(repeating: message, count: count), from: token, at: RelayTableTests.now)
         }
 
         /// Returns the number of messages in a member's next batch, or `nil` if it was removed.
-        mutating func take(_ ticket: UInt64) -> Int? {
-            let answer = self.table.take(for: ticket, at: RelayTableTests.now)
+        mutating func take(_ token: UInt64) -> Int? {
+            let answer = self.table.take(for: token, at: RelayTableTests.now)
             return answer.id == nil ? nil : answer.messages.count
         }
     }
@@ -54,8 +54,8 @@ import Testing
 
     @Test func `a full channel loses its slowest reader, and the others miss nothing`() throws {
         var relay = Fixture { $0.channelBytes = 10 * Self.unit }
-        for (ticket, name) in ["ada", "ben", "cleo"].enumerated() {
-            try relay.join(UInt64(ticket), name)
+        for (token, name) in ["ada", "ben", "cleo"].enumerated() {
+            try relay.join(UInt64(token), name)
         }
         for _ in 0..<5 {
             relay.send(4, from: 0)
@@ -90,7 +90,7 @@ import Testing
     @Test(arguments: [false, true])
     func `visitors who fill all places can't lock out the owner`(isNode: Bool) throws {
         var relay = Fixture { if isNode { $0.nodeMembers = 3 } else { $0.channelMembers = 3 } }
-        for ticket in UInt64(1)...3 { try relay.join(ticket, "visitors") }
+        for token in UInt64(1)...3 { try relay.join(token, "visitors") }
         expectEqual(try relay.join(4, "visitors"), nil)
         expectEqual(try relay.join(5, "ada"), 4)
         expectEqual(relay.table.memberCount, 3)
@@ -99,7 +99,7 @@ import Testing
     @Test(arguments: [false, true])
     func `one visitor can't lock out the others`(isTenant: Bool) throws {
         var relay = Fixture { if isTenant { $0.tenantMembers = 4 } else { $0.channelMembers = 4 } }
-        for ticket in UInt64(1)...4 { try relay.join(ticket, "visitors/link/eve") }
+        for token in UInt64(1)...4 { try relay.join(token, "visitors/link/eve") }
         expectEqual(try relay.join(5, "visitors/link/ben"), 5)
         expectEqual(try relay.join(6, "visitors/other/cleo"), 6)
         expectEqual(try relay.join(7, "visitors/link/eve"), nil)
@@ -111,7 +111,7 @@ import Testing
         try relay.join(1, "ada")
         try relay.join(2, "visitors/other/ben")
         relay.send(3, from: 1)
-        for ticket in UInt64(10)...13 { try relay.join(ticket, "visitors/link/eve", in: "two") }
+        for token in UInt64(10)...13 { try relay.join(token, "visitors/link/eve", in: "two") }
         relay.send(2, from: 10)
         expectEqual(relay.table.evictions, 1)
         expectEqual(relay.take(2), 3)
@@ -127,17 +127,17 @@ import Testing
     @Test func `reconnecting doesn't renew the rate limit, and others are unaffected`() throws {
         var relay = Fixture()
         var answers: [RelayAnswer] = []
-        for ticket in UInt64(1)...400 {
-            try relay.join(ticket, "visitors/link/eve")
-            answers.append(relay.send(64, from: ticket))
-            relay.table.remove(ticket)
+        for token in UInt64(1)...400 {
+            try relay.join(token, "visitors/link/eve")
+            answers.append(relay.send(64, from: token))
+            relay.table.remove(token)
         }
         // A round costs 109,568 bytes. Pauses begin after 20 MB, and resets after 30 MB.
         expectEqual(answers.firstIndex { $0.pause > .zero }, 182)
         expectEqual(answers.firstIndex { $0.id == nil }, 273)
-        for (ticket, name) in [(UInt64(500), "ada"), (501, "visitors/link/ben")] {
-            let id = try relay.join(ticket, name)
-            expectEqual(relay.send(1, from: ticket), RelayAnswer(id: id))
+        for (token, name) in [(UInt64(500), "ada"), (501, "visitors/link/ben")] {
+            let id = try relay.join(token, name)
+            expectEqual(relay.send(1, from: token), RelayAnswer(id: id))
         }
     }
 
@@ -145,10 +145,10 @@ import Testing
     func `new addresses or links don't renew the rate limit`(hasManyLinks: Bool) throws {
         var relay = Fixture()
         var sentCount = 0
-        for ticket in UInt64(1)...600 {
-            try relay.join(ticket, "visitors/\(hasManyLinks ? ticket : 0)/\(ticket)")
-            if relay.send(64, from: ticket).id != nil { sentCount += 1 }
-            relay.table.remove(ticket)
+        for token in UInt64(1)...600 {
+            try relay.join(token, "visitors/\(hasManyLinks ? token : 0)/\(token)")
+            if relay.send(64, from: token).id != nil { sentCount += 1 }
+            relay.table.remove(token)
         }
         // One visitor alone gets 273 batches through.
         expectTrue(sentCount < 273)
@@ -160,9 +160,9 @@ import Testing
     @Test func `joining again and again is limited like sending`() throws {
         var relay = Fixture()
         var joinedCount = 0
-        for ticket in UInt64(1)...7_000 {
-            if try relay.join(ticket, "eve") != nil { joinedCount += 1 }
-            relay.table.remove(ticket)
+        for token in UInt64(1)...7_000 {
+            if try relay.join(token, "eve") != nil { joinedCount += 1 }
+            relay.table.remove(token)
         }
         // Joining an empty channel costs 4,608 bytes, and is refused after 30 MB.
         expectEqual(joinedCount, 6_510)

@@ -77,8 +77,8 @@ struct SharedReadTests {
     @Test func `a wait for memory ends at its deadline, or when the reader leaves`() throws {
         let file = try RemoteFile()
         Self.run { world, slices in
-            let ticket = try #require(slices.budget.takeNow(48 << 20))
-            defer { slices.budget.release(ticket) }
+            let permit = try #require(slices.budget.takeNow(48 << 20))
+            defer { slices.budget.release(permit) }
             await #expect(throws: OverloadError(.readMemory)) { try await world.read(file, slices) }
             let waiter = world.loop.spawn { _ = try? await world.read(file, slices) }
             try await world.settle()

@@ -16,13 +16,13 @@ struct FairBudgetTests {
             simulator.spawn("\(number)") {
                 let loop = simulator.loop
                 do { try await loop.sleep(for: .milliseconds(number)) } catch {}
-                let ticket = await budget.take(bytes, on: loop, by: loop.now + .seconds(60))
+                let permit = await budget.take(bytes, on: loop, by: loop.now + .seconds(60))
                 peak.withLock {
                     $0.held = max($0.held, budget.held)
-                    $0.served += ticket == nil ? 0 : 1
+                    $0.served += permit == nil ? 0 : 1
                 }
                 do { try await loop.sleep(for: .milliseconds(50)) } catch {}
-                if let ticket { budget.release(ticket) }
+                if let permit { budget.release(permit) }
             }
         }
         expectEqual(simulator.run().ending, .finished)
@@ -43,8 +43,8 @@ struct FairBudgetTests {
             guard let first = await budget.take(90, on: loop, by: deadline) else { return }
             for bytes in [60, 10] {
                 simulator.spawn("\(bytes)") {
-                    let ticket = await budget.take(bytes, on: loop, by: deadline)
-                    served.withLock { $0.append(ticket == nil ? 0 : bytes) }
+                    let permit = await budget.take(bytes, on: loop, by: deadline)
+                    served.withLock { $0.append(permit == nil ? 0 : bytes) }
                 }
                 do { try await loop.sleep(for: .seconds(1)) } catch {}
             }

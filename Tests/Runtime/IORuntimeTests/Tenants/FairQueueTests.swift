@@ -6,7 +6,7 @@ import Testing
     private struct Queue {
         var core: FairQueue
         var dropped: [String] = []
-        private var lastTicket: UInt64 = 0
+        private var lastPermit: UInt64 = 0
 
         init(capacity: Int = .max, reserve: Int = 0, maxWaiting: Int = .max) {
             self.core = FairQueue(capacity: capacity, reserve: reserve, maxWaiting: maxWaiting)
@@ -15,9 +15,9 @@ import Testing
         mutating func add(_ path: String, count: Int = 1, size: Int = 1, cost: Int = 1) {
             let tenant = Tenant(path: path.split(separator: "/").map { String($0) })
             for _ in 0..<count {
-                self.lastTicket += 1
+                self.lastPermit += 1
                 let demand = FairQueue.Demand(
-                    ticket: self.lastTicket, tenant: tenant, size: size, cost: cost)
+                    permit: self.lastPermit, tenant: tenant, size: size, cost: cost)
                 if let excess = self.core.append(demand) { self.dropped.append(excess.tenant.name) }
             }
         }
