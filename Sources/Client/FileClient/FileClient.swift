@@ -5,7 +5,7 @@
 // Start with `FileClient` and its extensions in Transfers/. What differs between buckets and drives
 // is in Stores/. `ObjectClient` speaks S3, `DriveClient` speaks the files API, and both send their
 // requests through `EdgeClient`, which retries them. Paths/ interprets the paths that users type.
-// Caches/ downloads through a cache node.
+// Caches/ downloads through a cache node. Large files take `PartUpload` and `PartDownload`.
 
 import Cryptography
 import IORuntime
@@ -28,7 +28,8 @@ package final class FileClient: Sendable {
     package let options: FileClientOptions
     let environment: any Environment
     let permits: TransferPermits
-    let partialFiles = PartialFiles()
+    /// The temporary files of the downloads in progress that can't be resumed.
+    let partialFiles = Mutex<Set<String>>([])
     /// The uploads in progress that read from a pipe, by upload ID.
     let streamedUploads = Mutex<[String: MultipartUpload]>([:])
     let edges: EdgeClient
@@ -158,17 +159,35 @@ package final class FileClient: Sendable {
         _ items: [Item], ofBytes sizeBytes: UInt64 = .max,
         _ work: @escaping @Sendable (Item) async throws(FileClientError) -> Value
     ) async throws(FileClientError) -> [Value] {
-        if items.count == 1, sizeBytes <= TransferBounds.pieceBytes {
-            return [try await work(items[0])]
-        }
+        var rest = items[...]
+        return try await self.withPermits(
+            ofBytes: sizeBytes, next: { () throws(FileClientError) in rest.popFirst() }, work)
+    }
+
+    /// Does the same for the items that `next` returns, which is at most one ahead of the work.
+    func withPermits<Item: Sendable, Value: Sendable>(
+        ofBytes sizeBytes: UInt64, next: () async throws(FileClientError) -> Item?,
+        _ work: @escaping @Sendable (Item) async throws(FileClientError) -> Value
+    ) async throws(FileClientError) -> [Value] {
         let stop = TransferStop()
-        let results = Mutex([Value?](repeating: nil, count: items.count))
-        await self.inParallel(items.indices, until: stop) { index in
+        let results = Mutex<[Value?]>([])
+        func numbered() async -> (index: Int, item: Item)? {
             do throws(FileClientError) {
-                let value = try await self.permits.holding { () async throws(FileClientError) in
-                    guard !Task.isCancelled else { throw .cancelled }
-                    return try await work(items[index])
-                }
+                guard let item = try await next() else { return nil }
+                results.withLock { $0.append(nil) }
+                return (results.withLock { $0.count - 1 }, item)
+            } catch { stop.end(with: error) }
+            return nil
+        }
+        await self.inParallel(until: stop, next: numbered) { index, item in
+            do throws(FileClientError) {
+                let value =
+                    sizeBytes <= TransferBounds.pieceBytes
+                    ? try await work(item)
+                    : try await self.permits.holding { () async throws(FileClientError) in
+                        guard !Task.isCancelled else { throw .cancelled }
+                        return try await work(item)
+                    }
                 results.withLock { $0[index] = value }
             } catch { stop.end(with: error) }
         }
@@ -182,9 +201,17 @@ package final class FileClient: Sendable {
         _ items: some Sequence<Item>, perPermit: Int = 1, until stop: TransferStop,
         _ work: @escaping @Sendable (Item) async -> Void
     ) async {
+        var rest = items.makeIterator()
+        await self.inParallel(perPermit: perPermit, until: stop, next: { rest.next() }, work)
+    }
+
+    private func inParallel<Item: Sendable>(
+        perPermit: Int = 1, until stop: TransferStop, next: () async -> Item?,
+        _ work: @escaping @Sendable (Item) async -> Void
+    ) async {
         await withTaskGroup(of: Void.self) { group in
             var runningCount = 0
-            for item in items {
+            while stop.error == nil, let item = await next() {
                 while runningCount >= perPermit * self.permits.count {
                     await group.next()
                     runningCount -= 1

@@ -13,7 +13,7 @@ package struct FileClientOptions: Sendable {
     package var jobs: Int?
     /// The part size for large files, or `nil` to derive it from the file size.
     package var partBytes: UInt64?
-    /// The directory for records of interrupted uploads, or `nil` if they can't be resumed.
+    /// The directory for the IDs of uploads to buckets, or `nil` if those can't be resumed.
     package var stateDirectory: String?
     /// The bandwidth limits for the bodies of all requests together, or `nil` for none. A limit
     /// below `minBandwidthLimit` is raised to that.

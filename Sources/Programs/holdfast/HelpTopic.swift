@@ -136,11 +136,11 @@ struct HelpTopic: Sendable {
             data of an interrupted run, and the file that is replaced. Only the rest is
             transferred. put sends nothing if the drive has the content under any name.
 
-            In buckets, files over 32 MiB are transferred in parts (--part-mib). put records
-            its uploads in $XDG_STATE_HOME/holdfast/uploads (by default in ~/.local/state).
-            The next run lists the uploaded parts, skips those whose SHA-256 matches the
-            file, and sends the rest. If the file's size or modification time has changed,
-            the upload starts over. get downloads the rest if the object hasn't changed.
+            In buckets, files over 32 MiB are transferred in parts (--part-mib). put keeps
+            each upload's ID in $XDG_STATE_HOME/holdfast/uploads (by default in
+            ~/.local/state). The next run sends only the parts that are missing or differ.
+            If the file's size or modification time has changed, the upload starts over.
+            get keeps its intact parts if the object hasn't changed.
 
             get writes to .holdfast-….part next to the target, and verifies the whole file
             before renaming it. The cluster deletes an unfinished upload 7 days after its

@@ -3,7 +3,6 @@ import CachePolicy
 import Catalog
 import ChunkProtocol
 import Cryptography
-import FileClient
 import Formats
 import IORuntime
 import MetaNode
@@ -33,13 +32,6 @@ extension FuzzTarget {
     static let storage: [FuzzTarget] = [
         Self("disk.segment-header", bytes: Self.segmentSamples) {
             try SegmentFormat.readHeader($0[...], segment: 1, offset: 0).recordBytes
-        },
-        Self("disk.upload-record", bytes: [Self.uploadSample]) {
-            UploadRecordFormat.decode(Self.appendingChecksum(to: $0))
-        },
-        Self("disk.download-record", bytes: [Self.downloadSample]) {
-            let bytes = Self.appendingChecksum(to: Array($0.prefix(49))) + $0.dropFirst(53)
-            return PartialRecord(bytes, etag: "a", sizeBytes: 20 << 20)
         },
         Self("disk.cache-slice", bytes: [Self.sliceSample], Self.slice),
         .text("disk.cache-name", "1-2.0.100.ab") { SliceFiles.entry(named: $0) },
@@ -158,17 +150,5 @@ extension FuzzTarget {
             SegmentFormat.header(of: record, segment: 1, offset: 0),
             Array(SegmentFormat.record(of: tombstones, segment: 1, offset: 0).prefix(64)),
         ]
-    }
-
-    private static var uploadSample: [UInt8] {
-        var writer = ByteWriter()
-        writer.write(UInt8(1))
-        for text in ["bucket", "key", "upload"] { writer.writeString(text) }
-        for number: UInt64 in [100 << 20, 1, 8 << 20] { writer.write(number) }
-        return writer.bytes
-    }
-
-    private static var downloadSample: [UInt8] {
-        PartialRecord(etag: "a", plan: PartPlan(sizeBytes: 20 << 20)).bytes
     }
 }

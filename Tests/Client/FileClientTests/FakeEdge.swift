@@ -53,6 +53,8 @@ final class FakeEdge: HTTPResponder {
         /// Sends this many bytes of a GET response and then drops the connection.
         case cutAfter(Int)
         case corrupt
+        /// Sends a GET response without its length, as a proxy may.
+        case chunked
         /// Stores altered content, and returns its checksums.
         case storeWrongly
         /// Stores altered content, and returns only its MD5.
@@ -159,7 +161,7 @@ final class FakeEdge: HTTPResponder {
         case .storeWronglyAndSaysMD5:
             body.append(0)
             saysHash = false
-        case .status, .cutAfter, .corrupt, nil: break
+        case .status, .cutAfter, .corrupt, .chunked, nil: break
         }
         let known = self.store.state.withLock { $0.buckets[bucket] != nil }
         guard known else { return try await self.refuse(.notFound, "NoSuchBucket", exchange) }
@@ -178,7 +180,13 @@ final class FakeEdge: HTTPResponder {
             return try await self.refuse(.notFound, "NoSuchKey", exchange)
         }
         let parts = self.store.state.withLock { $0.partsOf["\(bucket)/\(key)"] }
-        var headers = parts.map(Self.headers(ofParts:)) ?? Self.headers(body, withChecksum: true)
+        let etag = parts == nil ? Hex.encode(MD5.hash(body)) : "\(CRC32C.of(body))-2"
+        guard head.headers.text("if-match").map({ $0 == "\"\(etag)\"" }) ?? true else {
+            return try await self.refuse(.preconditionFailed, "PreconditionFailed", exchange)
+        }
+        var headers =
+            parts.map { Self.headers(ofParts: $0, etag: etag) }
+            ?? Self.headers(body, withChecksum: true)
         var status = Status.ok
         if let range = head.headers.text("range"), range.hasPrefix("bytes="),
             let dash = range.firstIndex(of: "-"), let first = Int(range.dropFirst(6)[..<dash])
@@ -190,8 +198,8 @@ final class FakeEdge: HTTPResponder {
         }
         if head.method == .get { self.store.state.withLock { $0.sentBytes += body.count } }
         if case .corrupt = trouble { body[body.count / 2] ^= 1 }
-        try exchange.start(
-            OutgoingResponse(status, headers: headers), length: UInt64(body.count))
+        let length: UInt64? = if case .chunked = trouble { nil } else { UInt64(body.count) }
+        try exchange.start(OutgoingResponse(status, headers: headers), length: length)
         if case .cutAfter(let count) = trouble {
             try await exchange.write(Array(body.prefix(count)))
             // Flush first, since aborting discards buffered bytes.
@@ -202,11 +210,11 @@ final class FakeEdge: HTTPResponder {
         try exchange.finish()
     }
 
-    private static func headers(ofParts parts: (partBytes: String, checksum: String?))
-        -> HeaderBlock
-    {
+    private static func headers(
+        ofParts parts: (partBytes: String, checksum: String?), etag: String
+    ) -> HeaderBlock {
         var headers = HeaderBlock()
-        if let etag = ETag("0123-2") { headers.add(etag: etag) }
+        if let etag = ETag(etag) { headers.add(etag: etag) }
         do throws(HeaderError) {
             try headers.add("x-amz-meta-holdfast-part-bytes", parts.partBytes)
             try headers.add("content-type", "text/x-parts")

@@ -45,10 +45,10 @@ import Primitives
     /// The API's `content_hash`: the SHA-256 of the blocks' hashes.
     package var contentHash: [UInt8] { SHA256.hash(self.blocks.flatMap { $0 }) }
 
+    var plan: PartPlan { PartPlan(sizeBytes: self.sizeBytes, partBytes: Self.blockBytes) }
+
     /// Returns the byte range of the block with this zero-based index.
-    func range(_ block: Int) -> Range<UInt64> {
-        PartPlan(sizeBytes: self.sizeBytes, partBytes: Self.blockBytes).range(block)
-    }
+    func range(_ block: Int) -> Range<UInt64> { self.plan.range(block) }
 
     /// Returns the blocks of a byte range that begins and ends where blocks do.
     static func blocks(in range: Range<UInt64>) -> Range<Int> {

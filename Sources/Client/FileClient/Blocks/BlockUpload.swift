@@ -10,7 +10,10 @@ import Primitives
 ///
 /// The cluster identifies an unfinished upload by its content hash, so a later run resumes it
 /// without local state. Only content that matches `hashes` is ever stored.
-struct BlockUpload: Sendable {
+struct BlockUpload: PartUpload {
+    /// A part's zero-based index, and the ranges of all missing parts that the base has.
+    typealias Part = (index: Int, copies: CopyList)
+
     /// The API's limit on the number of hashes in `blocks`.
     private static let maxAnnouncedBlocks = 1 << 16
     /// Patches and ranges are built in memory. Only files above 300 GiB have larger parts.
@@ -29,15 +32,16 @@ struct BlockUpload: Sendable {
     /// If set, the file is stored only after a last check.
     var gate: UploadGate?
 
-    /// An upload as the files API describes it.
-    private struct Opened: Sendable {
-        let id: String
-        let parts: PartPlan
-        /// The zero-based indices of the parts that the cluster lacks, in ascending order.
-        let missing: [Int]
-        /// The stored file, if no part was needed.
-        let file: FileDocument?
-    }
+    // `run` sets the rest.
+    var id = ""
+    var plan = PartPlan(sizeBytes: 0)
+    /// The parts that the cluster lacks, and that haven't been begun, in ascending order.
+    var missing: ArraySlice<Int> = []
+    var copies: CopyList?
+    /// The stored file, if no part was needed.
+    var stored: FileDocument?
+
+    var isResumable: Bool { self.gate?.isAbandoned != true }
 
     /// Returns the API's description of the stored file. After a lost response, that can be a
     /// later version by somebody else.
@@ -47,25 +51,15 @@ struct BlockUpload: Sendable {
     func run(_ request: Requests.NewUpload) async throws(FileClientError) -> FileDocument {
         // If the drive has the content, opening the upload stores the file.
         try await self.gate?.check()
-        let upload = try await self.open(request)
-        let missingBytes = upload.missing.reduce(0) { $0 + upload.parts.range($1).count }
-        self.tally.finished(keptBytes: self.hashes.sizeBytes - UInt64(missingBytes))
-        do {
-            let file = try await self.complete(upload)
-            self.tally.end(isWhole: true, isResumable: false)
-            return file
-        } catch {
-            self.tally.end(isWhole: false, isResumable: !error.endsUpload)
-            if error.endsUpload || self.gate?.isAbandoned == true {
-                // This task may have been canceled, and could then send nothing.
-                await self.client.edges.loop.spawn { await self.cancel(upload) }.finished()
-            }
-            throw error
-        }
+        var upload = self
+        try await upload.open(request)
+        let size = self.hashes.sizeBytes
+        self.tally.finished(keptBytes: size - upload.plan.sizeBytes(of: upload.missing))
+        return try await upload.sendParts(ofBytes: size)
     }
 
     /// Starts the upload, or finds the one from an earlier run.
-    private func open(_ request: Requests.NewUpload) async throws(FileClientError) -> Opened {
+    private mutating func open(_ request: Requests.NewUpload) async throws(FileClientError) {
         let (size, count) = (self.hashes.sizeBytes, self.hashes.blocks.count)
         var request = request
         request.signedURLs = false
@@ -83,52 +77,44 @@ struct BlockUpload: Sendable {
                 request.chunkSize = UInt64(blocks) * BlockHashes.blockBytes
             }
         }
-        let response = try await self.client.objects.drives.send(
-            .post, ["uploads"], request, about: self.subject)
-        guard let upload = Self.opened(try response.decode(), sizeBytes: size)
-        else { throw .malformedResponse(subject: self.subject) }
-        return upload
-    }
-
-    private static func opened(_ document: UploadProgressDocument, sizeBytes: UInt64) -> Opened? {
+        let document: UploadProgressDocument = try await self.client.objects.drives.send(
+            .post, ["uploads"], request, about: self.subject
+        ).decode()
         let partBytes = document.upload.chunkSize
         guard (1...UInt64(Int64.max)).contains(partBytes),
             partBytes.isMultiple(of: BlockHashes.blockBytes)
-        else { return nil }
-        let parts = PartPlan(sizeBytes: sizeBytes, partBytes: partBytes)
-        var missing: [Int] = []
+        else { throw .malformedResponse(subject: self.subject) }
+        (self.id, self.stored) = (document.upload.id, document.file)
+        self.plan = PartPlan(sizeBytes: size, partBytes: partBytes)
         // Each pair is the first and last number of a run of missing parts, counted from 1.
         for pair in document.missing {
             // An empty file has one part.
             guard pair.count == 2, let first = pair.first, let last = pair.last,
-                first > (missing.last ?? -1) + 1, first <= last, last <= max(1, parts.partCount)
-            else { return nil }
-            missing += first - 1..<last
+                first > (self.missing.last ?? -1) + 1, first <= last,
+                last <= max(1, self.plan.partCount)
+            else { throw .malformedResponse(subject: self.subject) }
+            self.missing += first - 1..<last
         }
-        return Opened(id: document.upload.id, parts: parts, missing: missing, file: document.file)
     }
 
-    /// Sends the missing parts, and returns the file.
-    private func complete(_ upload: Opened) async throws(FileClientError) -> FileDocument {
-        if let file = upload.file { return file }
-        let copies = try await self.copies(for: upload)
-        let files = try await self.client.withPermits(
-            upload.missing, ofBytes: self.hashes.sizeBytes
-        ) {
-            (part) async throws(FileClientError) in
-            try await self.send(part, of: upload, copies)
-        }
-        for case let file? in files { return file }
+    mutating func nextPart() async throws(FileClientError) -> Part? {
+        guard self.stored == nil else { return nil }
+        if self.copies == nil { self.copies = try await self.findCopies() }
+        return self.missing.popFirst().map { ($0, self.copies ?? CopyList()) }
+    }
+
+    func complete(_ files: [FileDocument?]) async throws(FileClientError) -> FileDocument {
+        for case let file? in [self.stored] + files { return file }
         try await self.gate?.check()
         let response = try await self.client.objects.drives.send(
-            .post, ["uploads", upload.id, "complete"], about: self.subject)
+            .post, ["uploads", self.id, "complete"], about: self.subject)
         return try response.decode()
     }
 
     /// Returns the ranges of the missing parts that the base has.
-    private func copies(for upload: Opened) async throws(FileClientError) -> CopyList {
-        guard let base, upload.parts.partBytes <= Self.maxBufferedBytes else { return CopyList() }
-        let blocks = upload.missing.flatMap { BlockHashes.blocks(in: upload.parts.range($0)) }
+    private func findCopies() async throws(FileClientError) -> CopyList {
+        guard let base, self.plan.partBytes <= Self.maxBufferedBytes else { return CopyList() }
+        let blocks = self.missing.flatMap { BlockHashes.blocks(in: self.plan.range($0)) }
         do {
             let search = DeltaSearch(
                 local: self.file, localHashes: self.hashes, remote: base,
@@ -144,10 +130,10 @@ struct BlockUpload: Sendable {
         }
     }
 
-    private func cancel(_ upload: Opened) async {
+    func abort() async {
         do {
             _ = try await self.client.objects.drives.send(
-                .delete, ["uploads", upload.id], about: self.subject)
+                .delete, ["uploads", self.id], about: self.subject)
         } catch {
             // The cluster deletes uploads that receive no part for a week.
         }
@@ -156,15 +142,14 @@ struct BlockUpload: Sendable {
     // MARK: - Parts
 
     /// Sends a part, as a patch if the base has some of it. Returns the file if it is complete.
-    private func send(
-        _ part: Int, of upload: Opened, _ copies: CopyList
-    ) async throws(FileClientError) -> FileDocument? {
-        let range = upload.parts.range(part)
+    func send(_ part: Part) async throws(FileClientError) -> FileDocument? {
+        let (range, copies) = (self.plan.range(part.index), part.copies)
         let expected = BlockHashes(
             sizeBytes: UInt64(range.count),
             blocks: Array(self.hashes.blocks[BlockHashes.blocks(in: range)]))
         var request = EdgeRequest(
-            .put, filesAPI: ["uploads", upload.id, "chunks", "\(part + 1)"], subject: self.subject)
+            .put, filesAPI: ["uploads", self.id, "chunks", "\(part.index + 1)"],
+            subject: self.subject)
         request.compressesBody = true
         request.isDivisible = range.count <= Self.maxBufferedBytes
         // The edge can verify a single block. The hash of a longer part isn't known, so its
@@ -187,26 +172,15 @@ struct BlockUpload: Sendable {
                 // The part itself needs no base, and shows whether the file has changed.
             }
         }
-        let section = FileSection(
-            self.file, range, self.client.environment, self.tally.progress, check)
-        do {
+        let section = FileSection(self.file, range, self.client.environment, self.tally, check)
+        do throws(FileClientError) {
             guard
                 let stored = try await self.send(
                     request, bodyBytes: range.count, body: section.body)
-            else {
-                section.rollBack()
-                return try await self.send(request, inRanges: range, nil, check)
-            }
-            self.tally.finished(movedBytes: section.sizeBytes, countedBytes: section.countedBytes)
+            else { return try await self.send(request, inRanges: range, nil, check) }
+            self.tally.finished(range)
             return stored.file
-        } catch {
-            section.rollBack()
-            if let failure = section.error { throw .file(failure) }
-            guard case .refused(let refusal, _) = error, refusal.code == "wrong-digest" else {
-                throw error
-            }
-            throw .changedWhileSent(path: self.subject)
-        }
+        } catch { throw section.cause(of: error, path: self.subject) }
     }
 
     /// Sends a part from memory, in as few ranges as the connection allows: as patches if there
@@ -222,8 +196,8 @@ struct BlockUpload: Sendable {
         guard let bytes, bytes.count == part.count else {
             throw .changedWhileSent(path: self.subject)
         }
-        var (range, movedBytes) = (bytes.indices, UInt64(0))
-        defer { self.tally.progress.rolledBack(movedBytes) }
+        var range = bytes.indices
+        self.tally.restart(part)
         while true {
             var (request, body) = (request, Array(bytes[range]))
             request.query += [("offset", "\(range.lowerBound)"), ("length", "\(range.count)")]
@@ -243,12 +217,10 @@ struct BlockUpload: Sendable {
             guard stored.offset > range.lowerBound, stored.offset <= bytes.count else {
                 throw .malformedResponse(subject: self.subject)
             }
-            let count = min(body.count, Int(stored.offset) - range.lowerBound)
-            self.tally.progress.moved(count)
-            movedBytes += UInt64(count)
+            self.tally.moved(min(body.count, Int(stored.offset) - range.lowerBound), of: part)
             range = Int(stored.offset)..<bytes.count
             guard range.isEmpty else { continue }
-            self.tally.finished(movedBytes: movedBytes, keptBytes: stored.offset - movedBytes)
+            self.tally.finished(part)
             return stored.file
         }
     }
@@ -266,16 +238,5 @@ struct BlockUpload: Sendable {
         } catch .retriesExhausted where isTooLarge {
             return nil
         }
-    }
-}
-
-extension FileClientError {
-    /// Whether the error makes the uploaded parts useless to a later run.
-    fileprivate var endsUpload: Bool {
-        if case .refused(let refusal, _) = self {
-            return ["changed", "content-mismatch", "upload-completed"].contains(refusal.code)
-        }
-        if case .changedWhileSent = self { return true }
-        return false
     }
 }

@@ -6,34 +6,47 @@ import Primitives
 //
 // The danger is a file whose beginning is from one version and whose end is from another. So every
 // request for a range carries `If-Match`, and its answer must begin at the requested offset. If the
-// object has changed, `fill` starts over, and `read` throws, since its caller has already received
-// the old bytes.
+// object has changed, `read` throws, since its caller has already received the old bytes.
 extension ObjectClient {
     /// Receives an object's bytes in order. Returns `false` to stop the read.
     typealias PieceSink = ([UInt8], _ offset: UInt64) async throws(FileClientError) -> Bool
 
     /// Reads a range of one version, holding one buffer in memory at a time. If an edge fails
     /// midway, the next one resumes. The bytes are not verified; see `ContentCheck`.
+    ///
+    /// - Parameter opened: A response whose body is the range, and the state of its request.
     func read(
-        _ range: Range<UInt64>, of object: ObjectMetadata, into sink: PieceSink
+        _ range: Range<UInt64>, of object: ObjectMetadata,
+        from opened: (response: StreamedResponse, attempts: EdgeAttempts)? = nil,
+        into sink: PieceSink
     ) async throws(FileClientError) {
-        var attempts = self.edges.attempts()
+        var (first, attempts) = (opened?.response, opened?.attempts ?? self.edges.attempts())
         var position = range.lowerBound
         while position < range.upperBound {
+            // Without an ETag, the two halves could come from different versions.
+            if object.etag.isEmpty, position > range.lowerBound {
+                throw .changedWhileRead(object.path)
+            }
             var request = EdgeRequest(
                 .get, object.path, query: Self.query(of: object.version))
             request.headers = [
                 ("range", "bytes=\(position)-\(range.upperBound - 1)"), ("if-match", object.etag),
             ]
             request.acceptedRefusals = [.preconditionFailed, .rangeNotSatisfiable, .notFound]
-            let response = try await self.edges.send(request, &attempts)
-            try Self.confirm(response.head, begins: position, object.path)
+            let response: StreamedResponse
+            if let first = first.take() {
+                response = first
+            } else {
+                response = try await self.edges.send(request, &attempts)
+                try Self.confirm(response.head, begins: position, object.path)
+            }
             let before = position
             var failure: HTTPClientError?
             while position < range.upperBound {
                 let bytes: [UInt8]
                 do throws(HTTPClientError) {
-                    bytes = try await response.read(upTo: TransferBounds.readBytes)
+                    let limit = min(range.upperBound - position, UInt64(TransferBounds.readBytes))
+                    bytes = try await response.read(upTo: Int(limit))
                     if bytes.isEmpty { throw .responseTruncated }
                 } catch {
                     failure = error
@@ -90,101 +103,8 @@ extension ObjectClient {
             }
             let check = ContentCheck(declaredBy: response.head.headers).updated(
                 with: response.body)
-            guard let mismatch = check.mismatch else { return response.body }
-            guard answers < TransferBounds.maxCorruptResponses else {
-                throw .corrupted(
-                    subject: object.description, expected: mismatch.expected,
-                    received: mismatch.received)
-            }
-        }
-    }
-
-    /// The result of reading one response body.
-    private enum Reading {
-        case complete
-        case cut(HTTPClientError)
-        /// The object has changed since its first bytes were read.
-        case outdated
-    }
-
-    /// Downloads an object into `partial` until it is complete and its checksum matches. If an edge
-    /// fails midway, the next one resumes.
-    func fill(
-        _ partial: PartialDownload, from object: RemotePath
-    ) async throws(FileClientError) {
-        var attempts = self.edges.attempts()
-        var corruptResponses = 0
-        while true {
-            let before = partial.offset
-            let request = Self.request(for: object, resuming: partial)
-            let response = try await self.edges.send(request, &attempts)
-            switch try await self.read(response, into: partial) {
-            case .complete:
-                guard let mismatch = partial.mismatch else { return }
-                corruptResponses += 1
-                guard corruptResponses < TransferBounds.maxCorruptResponses else {
-                    throw .corrupted(
-                        subject: object.description, expected: mismatch.expected,
-                        received: mismatch.received)
-                }
-                partial.restart(etag: nil, check: .none)
-                try await self.edges.prepareNext(&attempts, after: .corrupted, of: request)
-            case .outdated:
-                partial.restart(etag: nil, check: .none)
-                try await self.edges.prepareNext(&attempts, after: .broken, of: request)
-            case .cut(let error):
-                if partial.offset > before { attempts.progressed() }
-                try await self.edges.prepareNext(&attempts, after: error, of: request)
-            }
-        }
-    }
-
-    private static func request(
-        for object: RemotePath, resuming partial: PartialDownload
-    ) -> EdgeRequest {
-        var request = EdgeRequest(.get, object)
-        request.headers = [Self.checksumMode]
-        // Without an ETag, the two halves could come from different versions.
-        if partial.offset > 0, let etag = partial.etag {
-            request.headers += [("range", "bytes=\(partial.offset)-"), ("if-match", etag)]
-            request.acceptedRefusals = [.preconditionFailed, .rangeNotSatisfiable]
-        }
-        return request
-    }
-
-    private func read(
-        _ response: StreamedResponse, into partial: PartialDownload
-    ) async throws(FileClientError) -> Reading {
-        let head = response.head
-        switch head.status {
-        // A 200 has the whole object, so whatever was received before is discarded.
-        case .ok:
-            partial.restart(
-                etag: head.headers.text("etag"), check: ContentCheck(declaredBy: head.headers))
-            partial.flags = ObjectMetadata.flags(head.headers)
-        case .partialContent:
-            guard let range = head.headers.first("content-range").flatMap(ContentRange.init),
-                case .bytes(let bytes, _) = range, bytes.lowerBound == partial.offset
-            else { return .outdated }
-        default: return .outdated
-        }
-        var piece: [UInt8] = []
-        while true {
-            do {
-                let limit = TransferBounds.pieceBytes - piece.count
-                let bytes = try await response.read(upTo: min(limit, TransferBounds.readBytes))
-                piece += bytes
-                if !bytes.isEmpty, piece.count < TransferBounds.pieceBytes { continue }
-            } catch {
-                // Keep the bytes received so far. The next edge resumes after them.
-                if !piece.isEmpty { try await partial.append(piece) }
-                return .cut(error)
-            }
-            guard !piece.isEmpty else { return .complete }
-            let isLast = piece.count < TransferBounds.pieceBytes
-            try await partial.append(piece)
-            if isLast { return .complete }
-            piece.removeAll(keepingCapacity: true)
+            if check.mismatch == nil { return response.body }
+            if answers == TransferBounds.maxCorruptResponses { try check.confirm(object) }
         }
     }
 }

@@ -21,13 +21,11 @@ extension ObjectClient {
     }
 
     /// Uploads a file in a single request.
-    ///
-    /// - Parameter path: The local path, for error messages.
     func put(
-        _ source: UploadSource, path: String, as object: RemotePath, _ details: UploadAttributes
+        _ source: UploadSource, as object: RemotePath, _ details: UploadAttributes
     ) async throws(FileClientError) {
         var request = EdgeRequest(.put, object)
-        request.subject = path
+        request.subject = source.path
         request.headers = ContentType.headers(for: object) + details.headers
         // Without TLS, the body's hash must be signed to prevent tampering. With TLS, a large file
         // is sent unsigned so that it is read only once.
@@ -38,14 +36,8 @@ extension ObjectClient {
             request.payload = .hash(try await source.hash())
         }
         var attempts = self.edges.attempts()
-        let response: StreamedResponse
-        do throws(FileClientError) {
-            response = try await self.edges.send(
-                request, &attempts, bodyBytes: source.sizeBytes
-            ) { source.body() }
-        } catch .refused(let refusal, _) where refusal.code == "XAmzContentSHA256Mismatch" {
-            throw .changedWhileSent(path: path)
-        }
+        let response = try await self.edges.send(
+            request, &attempts, bodyBytes: source.sizeBytes, body: source.body)
         let (hash, md5) = source.sent
         try await Self.confirm(response, hash: hash, md5: md5, object)
     }

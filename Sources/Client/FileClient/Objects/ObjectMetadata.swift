@@ -49,7 +49,9 @@ package struct ObjectMetadata: Sendable {
                 Timestamp(milliseconds: $0 / 1_000_000)
             } ?? stored
         self.stamp = SizeAndTime(sizeBytes: size, modified: self.modified, stored: stored)
-        self.flags = Self.flags(headers)
+        self.flags = FileFlags(
+            isExecutable: headers.text("x-amz-meta-executable") == "true",
+            isOwnerOnly: headers.text("x-amz-meta-owner-only") == "true")
         self.etag = headers.text("etag") ?? ""
         self.contentType = headers.text("content-type")
         self.sha256 = headers.text("x-holdfast-sha256")
@@ -73,12 +75,6 @@ package struct ObjectMetadata: Sendable {
 
     /// The header that rclone uses for the modification time.
     private static let mtimeHeader = "x-amz-meta-mtime"
-
-    static func flags(_ headers: Headers) -> FileFlags {
-        FileFlags(
-            isExecutable: headers.text("x-amz-meta-executable") == "true",
-            isOwnerOnly: headers.text("x-amz-meta-owner-only") == "true")
-    }
 
     /// Returns the header that stores a file's modification time with its object.
     static func header(modified time: Timestamp) -> (name: String, value: String) {

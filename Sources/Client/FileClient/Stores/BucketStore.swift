@@ -73,15 +73,13 @@ struct BucketStore: RemoteStore {
         let source = try await UploadSource(path, self.client.environment, progress)
         let attributes = UploadAttributes(source.status, keepsTime: keepsTime)
         if case .file(let section) = source.content, source.sizeBytes > self.maxWholeBytes {
-            let record = await UploadRecordFile(for: object, of: self.client)
-            let upload = PartUpload(
-                client: self.client, object: object, path: path, file: section.file,
-                status: source.status, headers: attributes.headers, recordFile: record,
-                tally: PartTally(progress, isResumable: record != nil))
-            return try await upload.run()
+            return try await BucketUpload(
+                section.file, at: path, source.status, as: object, headers: attributes.headers,
+                self.client, progress
+            ).sendParts()
         }
         try await source.send(in: self.client.permits) { () async throws(FileClientError) in
-            try await self.objects.put(source, path: path, as: object, attributes)
+            try await self.objects.put(source, as: object, attributes)
         }
     }
 
@@ -109,10 +107,7 @@ struct BucketStore: RemoteStore {
         }
         if options.verifies, metadata.check.isNone { throw .noChecksum(file.remote) }
         if isLarge {
-            try await PartDownload(
-                client: self.client, object: metadata, tally: PartTally(progress)
-            )
-            .run(as: file.name, in: file.directory, sync: options.syncs)
+            try await self.downloadParts(of: metadata, as: file, transfer)
         } else {
             try await self.downloadWhole(file, transfer)
         }
@@ -121,6 +116,19 @@ struct BucketStore: RemoteStore {
         }
         try await environment.setModified(file.path, to: modified)
         progress.finished()
+    }
+
+    private func downloadParts(
+        of object: ObjectMetadata, as file: WantedFile, _ transfer: Transfer
+    ) async throws(FileClientError) {
+        var download = BucketDownload(client: self.client, object: object)
+        for round in 1... {
+            do throws(FileClientError) {
+                return try await download.save(as: file, object.flags, modified: nil, transfer)
+            } catch .corrupted where round < TransferBounds.maxCorruptResponses {
+                // The checksum doesn't say which part is wrong, so all are fetched again.
+            }
+        }
     }
 
     private func downloadWhole(

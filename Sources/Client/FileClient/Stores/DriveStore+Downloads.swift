@@ -92,7 +92,7 @@ extension DriveStore {
         let (files, folder) = (environment.files, PartialDownload.parent(of: link.path))
         try await PartialDownload.createFolders(
             PartialDownload.folders(of: link.name), in: link.directory, environment)
-        let draft = PartialFiles.name(digits: Hex.encode(environment.randomBytes(8)))
+        let draft = PartialDownload.temporaryName(environment.randomBytes(8))
         let kind = try await environment.onDisk { () throws(FileError) in try files.kind(link.path)
         }
         if kind == .directory { throw .blockedByEntry(path: link.path, .directory) }
@@ -207,14 +207,11 @@ extension DriveStore {
             return false
         }
         let partial = PartialDownload(
-            file.name, in: file.directory, self.client.environment, transfer.progress,
-            self.client.partialFiles)
-        partial.restart(etag: nil, check: check)
-        partial.flags = item.flags
-        if transfer.options.keepsTimes { partial.modified = item.modified }
-        guard try await partial.finish(whole: content, sync: transfer.options.syncs) else {
-            return false
-        }
+            file.name, in: file.directory, item.flags,
+            modified: transfer.options.keepsTimes ? item.modified : nil,
+            sync: transfer.options.syncs, self.client)
+        guard try await partial.write(content, check) else { return false }
+        transfer.progress.moved(content.count)
         try await self.finish(file, check, sizeBytes: item.sizeBytes, transfer)
         return true
     }
@@ -224,32 +221,21 @@ extension DriveStore {
         of wanted: WantedFile, _ transfer: Transfer
     ) async throws(FileClientError) {
         let (file, remote) = try await self.current(wanted.remote)
-        let partial = try await ResumableFile(
-            wanted.name, in: wanted.directory, file.flags, self.client.environment)
-        defer { partial.file.close() }
         let files = self.client.environment.files
         let base = await self.client.environment.blocking(.disk) { () -> (any File)? in
             do {
-                guard try files.kind(partial.target) == .file else { return nil }
-                return try files.open(partial.target, .read)
+                guard try files.kind(wanted.path) == .file else { return nil }
+                return try files.open(wanted.path, .read)
             } catch {
                 // An unreadable file can still be replaced.
                 return nil
             }
         }
         defer { base?.close() }
-        let download = BlockDownload(
-            remote: remote, partial: partial.file, base: base, tally: PartTally(transfer.progress))
-        let hashes: BlockHashes
-        do { hashes = try await download.run() } catch {
-            // After a fatal error, the partial file stays, so that the next run can resume it.
-            if !error.isFatal { try await partial.remove() }
-            throw error
-        }
-        try await partial.finish(sizeBytes: hashes.sizeBytes, sync: transfer.options.syncs)
-        if transfer.options.keepsTimes {
-            try await self.client.environment.setModified(wanted.path, to: file.modified)
-        }
+        var download = BlockDownload(remote, base: base)
+        let modified = transfer.options.keepsTimes ? file.modified : nil
+        try await download.save(as: wanted, file.flags, modified: modified, transfer)
+        let hashes = download.hashes
         let check = ContentCheck(contentHash: hashes.contentHash, blockCount: hashes.blocks.count)
         try await self.finish(wanted, check, sizeBytes: hashes.sizeBytes, transfer)
     }

@@ -79,12 +79,8 @@ extension RemoteStore {
             isTaken = await write(bytes)
             return isTaken
         }
-        guard isTaken else { return false }
-        if let mismatch = check.mismatch {
-            throw .corrupted(
-                subject: path.description, expected: mismatch.expected, received: mismatch.received)
-        }
-        return true
+        if isTaken { try check.confirm(path) }
+        return isTaken
     }
 
     /// Totals the objects in each folder below `path`, down to `depth` levels. Passes each folder

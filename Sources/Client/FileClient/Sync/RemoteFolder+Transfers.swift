@@ -101,10 +101,9 @@ extension RemoteFolder {
         _ file: UInt64, version: String, into partial: any File, base: (any File)?,
         progress: TransferProgress = TransferProgress()
     ) async throws(FileClientError) -> BlockHashes {
-        try await BlockDownload(
-            remote: self.file(file, version), partial: partial, base: base,
-            tally: PartTally(progress)
-        ).run()
+        var download = BlockDownload(self.file(file, version), base: base)
+        try await download.fill(partial, progress)
+        return download.hashes
     }
 
     func file(_ number: UInt64, _ version: String) -> DriveVersion {

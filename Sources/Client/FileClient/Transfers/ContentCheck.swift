@@ -100,11 +100,17 @@ package enum ContentCheck: Sendable {
 }
 
 extension ContentCheck {
-    /// Verifies an open file, and returns `nil` if it matches.
-    func mismatch(
-        in file: any File, sizeBytes: UInt64, _ environment: any Environment
-    ) async throws(FileClientError) -> (expected: String, received: String)? {
-        guard !self.isNone else { return nil }
+    /// Throws `.corrupted` unless the bytes so far match the checksum, or there is none.
+    func confirm(_ object: RemotePath) throws(FileClientError) {
+        guard let (expected, received) = self.mismatch else { return }
+        throw .corrupted(subject: object.description, expected: expected, received: received)
+    }
+
+    /// Adds the beginning of an open file.
+    func updated(
+        with file: any File, sizeBytes: UInt64, _ environment: any Environment
+    ) async throws(FileClientError) -> Self {
+        guard !self.isNone else { return self }
         var check = self
         for offset in stride(from: 0, to: sizeBytes, by: TransferBounds.pieceBytes) {
             let count = Int(min(UInt64(TransferBounds.pieceBytes), sizeBytes - offset))
@@ -112,7 +118,7 @@ extension ContentCheck {
                 check.updated(with: try file.read(count, at: offset))
             }
         }
-        return check.mismatch
+        return check
     }
 }
 
@@ -139,7 +145,7 @@ extension ContentCheck {
         }
         guard let file else { return false }
         defer { file.close() }
-        return try await self.mismatch(in: file, sizeBytes: sizeBytes, environment) == nil
+        return try await self.updated(with: file, sizeBytes: sizeBytes, environment).mismatch == nil
     }
 }
 

@@ -1,7 +1,9 @@
 import APIDocuments
+import HTTPSyntax
 import IORuntime
 import Primitives
 import SyncPlan
+import Synchronization
 
 extension FileClient {
     /// Downloads the object `path.key`, and every object in the folder of that name, into
@@ -96,20 +98,58 @@ extension FileClient {
         _ object: RemotePath, as name: String, in directory: String, sync: Bool = false,
         progress: TransferProgress = TransferProgress()
     ) async throws(FileClientError) {
-        let partial = PartialDownload(
-            name, in: directory, self.environment, progress, self.partialFiles)
-        do {
-            try await self.objects.fill(partial, from: object)
-            try await partial.finish(sync: sync)
-        } catch {
-            await partial.abandon()
-            throw error
+        var request = EdgeRequest(.get, object)
+        request.headers = [ObjectClient.checksumMode]
+        var (attempts, corruptCount) = (self.edges.attempts(), 0)
+        while true {
+            let response = try await self.edges.send(request, &attempts)
+            // A proxy may leave out the length. A HEAD has it, but could describe a later version.
+            let announced = ObjectMetadata(object, version: nil, response.head)
+            guard
+                let metadata = announced == nil
+                    ? try await self.objects.metadata(object) : announced
+            else { throw .noSuchObject(object) }
+            if metadata.sizeBytes == 0 { await response.drain() }
+            let partial = PartialDownload(name, in: directory, metadata.flags, sync: sync, self)
+            let opened = announced == nil ? nil : (response, attempts)
+            do throws(FileClientError) {
+                return try await partial.write { (file) async throws(FileClientError) in
+                    try await self.read(metadata, from: opened, into: file, progress)
+                }
+            } catch .corrupted where corruptCount + 1 < TransferBounds.maxCorruptResponses {
+                corruptCount += 1
+                try await self.edges.prepareNext(&attempts, after: .corrupted, of: request)
+            } catch .changedWhileRead {
+                try await self.edges.prepareNext(&attempts, after: .broken, of: request)
+            }
         }
+    }
+
+    /// Writes a whole object, verifies it on the way, and returns its size.
+    private func read(
+        _ object: ObjectMetadata, from opened: (StreamedResponse, EdgeAttempts)?,
+        into file: any File, _ progress: TransferProgress
+    ) async throws(FileClientError) -> UInt64 {
+        var (check, pendingBytes) = (object.check, UInt64(0))
+        defer { progress.rolledBack(pendingBytes) }
+        try await self.objects.read(0..<object.sizeBytes, of: object, from: opened) {
+            (bytes, offset) async throws(FileClientError) -> Bool in
+            check = try await self.environment.onDisk { [check] () throws(FileError) in
+                try file.write(bytes, at: offset)
+                return check.updated(with: bytes)
+            }
+            pendingBytes += UInt64(bytes.count)
+            progress.moved(bytes.count)
+            return true
+        }
+        try check.confirm(object.path)
+        pendingBytes = 0
+        return object.sizeBytes
     }
 
     /// Removes the temporary files of downloads in progress. Call it before exiting.
     package func removePartialFiles() async {
-        let (files, paths) = (self.environment.files, self.partialFiles.paths)
+        let (files, paths) = (self.environment.files, self.partialFiles.withLock { $0.sorted() })
         await self.environment.blocking(.disk) {
             for path in paths {
                 do { try files.remove(path) } catch {

@@ -9,34 +9,30 @@ final class FileSection {
     let file: any File
     private let range: Range<UInt64>
     private let environment: any Environment
-    private let progress: TransferProgress
+    private let tally: PartTally
     private let expected: ContentCheck
     private var offset: UInt64
     private var check = ContentCheck.none
+    /// The read error that ended the last attempt, if any.
+    private var error: FileError?
 
     private struct Mismatch: Error {}
 
-    /// The read error that ended the last attempt, if any.
-    private(set) var error: FileError?
     /// The running hash of the current attempt. It is computed only if the caller sets one.
     var digest: SHA256Digest?
 
     /// - Parameter check: If the bytes fail it, the body fails before its last piece.
     init(
         _ file: any File, _ range: Range<UInt64>, _ environment: any Environment,
-        _ progress: TransferProgress, _ check: ContentCheck = .none
+        _ tally: PartTally, _ check: ContentCheck = .none
     ) {
         self.file = file
         self.range = range
         self.environment = environment
-        self.progress = progress
+        self.tally = tally
         self.expected = check
         self.offset = range.lowerBound
     }
-
-    var sizeBytes: UInt64 { self.range.upperBound - self.range.lowerBound }
-    /// The bytes of the current attempt that the progress includes.
-    var countedBytes: UInt64 { self.offset - self.range.lowerBound }
 
     /// Reads the whole range and returns its SHA-256. If the file has shrunk, sending reports that.
     func hash() async throws(FileClientError) -> [UInt8] {
@@ -46,16 +42,20 @@ final class FileSection {
 
     /// Returns the body for a new attempt.
     func body() -> RequestBody {
-        self.rollBack()
-        self.error = nil
-        self.check = self.expected
-        return .stream(length: self.sizeBytes) { try await self.next() }
+        self.tally.restart(self.range)
+        (self.offset, self.error, self.check) = (self.range.lowerBound, nil, self.expected)
+        return .stream(length: UInt64(self.range.count)) { try await self.next() }
     }
 
-    /// Subtracts the bytes of a failed attempt from the progress.
-    func rollBack() {
-        self.progress.rolledBack(self.countedBytes)
-        self.offset = self.range.lowerBound
+    /// Returns what to report after the request has failed with `error`.
+    func cause(of error: FileClientError, path: String) -> FileClientError {
+        if let cause = self.error { return .file(cause) }
+        // With these, an edge says that the body didn't have the hash or length that we declared.
+        let codes = ["XAmzContentSHA256Mismatch", "BadDigest", "IncompleteBody", "wrong-digest"]
+        guard case .refused(let refusal, _) = error, codes.contains(refusal.code) else {
+            return error
+        }
+        return .changedWhileSent(path: path)
     }
 
     private func next() async throws -> ArraySlice<UInt8>? {
@@ -76,7 +76,7 @@ final class FileSection {
             throw error
         }
         self.offset += UInt64(piece.count)
-        self.progress.moved(piece.count)
+        self.tally.moved(piece.count, of: self.range)
         if self.offset == self.range.upperBound, self.check.mismatch != nil { throw Mismatch() }
         return piece.isEmpty ? nil : piece[...]
     }

@@ -1,104 +1,79 @@
 import IORuntime
 import Primitives
 
-/// Downloads a large object from a bucket in parts, in parallel and across edges, into a temporary
-/// file. The file is renamed once it is complete and verified. If the download is interrupted, the
-/// next run resumes it.
-struct PartDownload: Sendable {
-    let client: FileClient
-    let object: ObjectMetadata
-    let tally: PartTally
+/// A download in parts, from a bucket or a drive. `fill` is the loop that they share.
+///
+/// Nothing in a partial file is trusted. It may be from another version, or have been damaged by a
+/// power failure, so a part is kept only if its bytes pass a check again.
+protocol PartDownload: Sendable {
+    var client: FileClient { get }
+    /// The parts, which may be unknown before `missingParts`.
+    var plan: PartPlan { get }
 
-    /// - Parameter name: The path below `directory`, which `DownloadName` must have validated.
-    func run(as name: String, in directory: String, sync: Bool) async throws(FileClientError) {
-        let (environment, size) = (self.client.environment, self.object.sizeBytes)
-        for round in 1... {
-            let partial = try await ResumableFile(
-                name, in: directory, self.object.flags, environment)
-            defer { partial.file.close() }
-            do { try await self.fetchParts(into: partial.file) } catch {
-                self.tally.end(isWhole: false, isResumable: !error.endsDownload)
-                if error.endsDownload { try await partial.remove() }
-                throw error
-            }
-            let mismatch = try await self.object.check.mismatch(
-                in: partial.file, sizeBytes: size, environment)
-            guard let mismatch else {
-                try await partial.finish(sizeBytes: size, sync: sync)
-                return self.tally.end(isWhole: true, isResumable: false)
-            }
-            self.tally.end(isWhole: false, isResumable: false)
-            try await partial.remove()
-            guard round < TransferBounds.maxCorruptResponses else {
-                throw .corrupted(
-                    subject: self.object.path.description, expected: mismatch.expected,
-                    received: mismatch.received)
-            }
-        }
-    }
+    /// Whether a later run could use the parts that were written before this error.
+    static func isResumable(after error: FileClientError) -> Bool
 
-    /// Returns the record from an earlier run, or empties the file and writes a new one.
-    ///
-    /// The record says which parts are complete. It is kept in the temporary file itself, after the
-    /// object's last byte.
-    private func record(in file: any File) async throws(FileClientError) -> PartialRecord {
-        let size = self.object.sizeBytes
-        let fresh = PartialRecord(
-            etag: self.object.etag,
-            plan: PartPlan(sizeBytes: size, wanted: self.client.options.partBytes))
-        return try await self.client.environment.onDisk { () throws(FileError) in
-            let bytes = try file.read(PartialRecord.limitBytes, at: size)
-            if let record = PartialRecord(bytes, etag: fresh.etag, sizeBytes: size) {
-                return record
-            }
-            try file.truncate(to: 0)
-            try file.write(fresh.bytes, at: size)
-            return fresh
-        }
-    }
+    /// Returns the parts that `file` lacks, in groups that are fetched together.
+    mutating func missingParts(in file: any File) async throws(FileClientError) -> [[Int]]
+    /// Writes a group of parts, and finishes each in the tally. Several calls run at the same time.
+    func fetch(_ parts: [Int], into writer: PartWriter) async throws(FileClientError)
+    /// Verifies what the checks of single parts leave open.
+    func verify(_ file: any File) async throws(FileClientError)
+}
 
-    private func fetchParts(into file: any File) async throws(FileClientError) {
-        let record = try await self.record(in: file)
-        for part in record.isPresent.indices where record.isPresent[part] {
-            self.tally.finished(keptBytes: UInt64(record.plan.range(part).count))
-        }
-        _ = try await self.client.withPermits(record.missing) {
-            (part) async throws(FileClientError) in
-            try await self.fetch(part, of: record, into: file)
-        }
-    }
-
-    private func fetch(
-        _ part: Int, of record: PartialRecord, into file: any File
+extension PartDownload {
+    /// Downloads to a local file, through the partial file of an earlier run if there is one.
+    mutating func save(
+        as file: WantedFile, _ flags: FileFlags, modified: Timestamp?, _ transfer: Transfer
     ) async throws(FileClientError) {
-        var movedBytes: UInt64 = 0
+        try await PartialDownload(
+            file.name, in: file.directory, flags, modified: modified, sync: transfer.options.syncs,
+            self.client, isResumable: { Self.isResumable(after: $0) }
+        ).write { (file) async throws(FileClientError) in
+            try await self.fill(file, transfer.progress)
+        }
+    }
+
+    /// Fetches the parts that `file` lacks, in parallel and across edges. Doesn't sync the file.
+    ///
+    /// - Returns: The size of the content.
+    @discardableResult
+    mutating func fill(
+        _ file: any File, _ progress: TransferProgress
+    ) async throws(FileClientError) -> UInt64 {
+        let tally = PartTally(progress)
         do throws(FileClientError) {
-            try await self.client.objects.read(record.plan.range(part), of: self.object) {
-                (bytes, offset) async throws(FileClientError) -> Bool in
-                try await self.client.environment.onDisk { () throws(FileError) in
-                    try file.write(bytes, at: offset)
-                }
-                movedBytes += UInt64(bytes.count)
-                self.tally.progress.moved(bytes.count)
-                return true
+            let missing = try await self.missingParts(in: file)
+            let (download, plan) = (self, self.plan)
+            tally.finished(keptBytes: plan.sizeBytes - plan.sizeBytes(of: missing.joined()))
+            let writer = PartWriter(
+                file: file, plan: plan, tally: tally, environment: self.client.environment)
+            _ = try await self.client.withPermits(missing, ofBytes: plan.sizeBytes) {
+                (parts) async throws(FileClientError) in
+                try await download.fetch(parts, into: writer)
             }
-            try await self.client.environment.onDisk { () throws(FileError) in
-                // After a power failure, the part's flag may be on disk without its data. The final
-                // checksum detects that. Without one, the data must be durable first.
-                if self.object.check.isNone { try file.sync() }
-                try file.write([1], at: record.markOffset(part))
-            }
+            try await self.verify(file)
+            tally.end(isWhole: true)
+            return plan.sizeBytes
         } catch {
-            self.tally.progress.rolledBack(movedBytes)
+            tally.end(isWhole: false, isResumable: Self.isResumable(after: error))
             throw error
         }
-        self.tally.finished(movedBytes: movedBytes, countedBytes: movedBytes)
     }
 }
 
-extension FileClientError {
-    /// Whether the error makes the downloaded parts useless to a later run.
-    fileprivate var endsDownload: Bool {
-        if case .changedWhileRead = self { true } else { false }
+/// Writes the bytes of parts, and counts them as progress.
+struct PartWriter: Sendable {
+    let file: any File
+    let plan: PartPlan
+    let tally: PartTally
+    let environment: any Environment
+
+    /// Writes received bytes, which must lie within one part.
+    func write(_ bytes: [UInt8], at offset: UInt64) async throws(FileClientError) {
+        try await self.environment.onDisk { () throws(FileError) in
+            try self.file.write(bytes, at: offset)
+        }
+        self.tally.moved(bytes.count, of: self.plan.range(Int(offset / self.plan.partBytes)))
     }
 }

@@ -46,6 +46,11 @@ package struct PartPlan: Equatable, Sendable {
         return start..<start + min(self.partBytes, self.sizeBytes - start)
     }
 
+    /// Returns the total size of distinct parts.
+    func sizeBytes(of parts: some Sequence<Int>) -> UInt64 {
+        parts.reduce(0) { $0 + UInt64(self.range($1).count) }
+    }
+
     private static func count(_ sizeBytes: UInt64, _ partBytes: UInt64) -> UInt64 {
         sizeBytes / partBytes + (sizeBytes % partBytes == 0 ? 0 : 1)
     }

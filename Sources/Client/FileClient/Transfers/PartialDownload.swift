@@ -1,192 +1,146 @@
+import Cryptography
 import IORuntime
 import Primitives
 import Synchronization
 
-/// Writes a download to a temporary file, and renames it once it is complete and verified. It must
-/// be used by a single task.
-final class PartialDownload {
-    /// The number of bytes written so far.
-    private(set) var offset: UInt64 = 0
-    /// The ETag of the version being downloaded.
-    private(set) var etag: String?
-    var flags = FileFlags()
-    /// The modification time to set, or `nil` to leave the time of the download.
-    var modified: Timestamp?
-
-    private let directory: String
+/// The temporary file of a download. It is next to the target, and is renamed once it is complete
+/// and verified, so a failed download leaves an existing file as it was.
+struct PartialDownload: Sendable {
     private let name: String
+    private let directory: String
+    private let flags: FileFlags
+    private let modified: Timestamp?
+    private let syncs: Bool
+    private let client: FileClient
+    private let isResumable: (@Sendable (FileClientError) -> Bool)?
     private let temporary: String
-    private let environment: any Environment
-    private let progress: TransferProgress
-    private let files: PartialFiles
-    private var file: (any File)?
-    private var check = ContentCheck.none
 
     /// - Parameters:
     ///   - name: The path below `directory`, which `DownloadName` must have validated.
     ///   - directory: The target, created if necessary. Its own path may contain symbolic links.
+    ///   - modified: The modification time to set, or `nil` to leave the time of the download.
+    ///   - sync: Whether the file must survive a power failure once `write` returns.
+    ///   - isResumable: If given, the file outlasts an interrupted program, and those errors for
+    ///     which this returns `true`. The next run finds it, since its name follows from `name`.
     init(
-        _ name: String, in directory: String, _ environment: any Environment,
-        _ progress: TransferProgress, _ files: PartialFiles
+        _ name: String, in directory: String, _ flags: FileFlags, modified: Timestamp? = nil,
+        sync: Bool, _ client: FileClient, isResumable: (@Sendable (FileClientError) -> Bool)? = nil
     ) {
-        self.files = files
-        self.directory = directory
-        self.name = name
-        let folder = Self.folders(of: name).last.map { "\(directory)/\($0)" } ?? directory
-        let name = PartialFiles.name(digits: Hex.encode(environment.randomBytes(8)))
-        self.temporary = "\(folder)/\(name)"
-        self.environment = environment
-        self.progress = progress
+        (self.name, self.directory, self.flags, self.modified) = (name, directory, flags, modified)
+        (self.syncs, self.client, self.isResumable) = (sync, client, isResumable)
+        let digits =
+            isResumable == nil ? client.environment.randomBytes(8) : SHA256.hash(Array(name.utf8))
+        let folder = Self.parent(of: "\(directory)/\(name)")
+        self.temporary = "\(folder)/\(Self.temporaryName(digits))"
     }
 
     private var path: String { "\(self.directory)/\(self.name)" }
+    private var files: any FileSystem { self.client.environment.files }
 
-    /// Discards all bytes, before a response that starts from the beginning.
-    func restart(etag: String?, check: ContentCheck) {
-        self.progress.rolledBack(self.offset)
-        self.offset = 0
-        self.etag = etag
-        self.check = check
-    }
-
-    func append(_ bytes: [UInt8]) async throws(FileClientError) {
-        let file = try await self.opened()
-        let (offset, before) = (self.offset, self.check)
-        self.check = try await self.environment.onDisk { () throws(FileError) -> ContentCheck in
-            try file.write(bytes, at: offset)
-            return before.updated(with: bytes)
+    /// Opens the file, has `fill` write it, and renames it into place.
+    ///
+    /// - Parameter fill: Returns the size of the content. Anything after that is cut off.
+    /// - Throws: `.busy` if another process has the file, `.blockedByEntry`, `.file`, or the error
+    ///   of `fill`.
+    func write(
+        _ fill: (any File) async throws(FileClientError) -> UInt64
+    ) async throws(FileClientError) {
+        let environment = self.client.environment
+        if self.isResumable == nil { self.track(true) }
+        defer { self.track(false) }
+        let file = try await environment.blocking(.disk, throwing: self.open)
+        defer { file.close() }
+        let sizeBytes: UInt64
+        do { sizeBytes = try await fill(file) } catch {
+            if self.isResumable?(error) != true { await environment.blocking(.disk, self.remove) }
+            throw error
         }
-        self.offset += UInt64(bytes.count)
-        self.progress.moved(bytes.count)
-    }
-
-    /// See `ContentCheck.mismatch`.
-    var mismatch: (expected: String, received: String)? { self.check.mismatch }
-
-    /// Renames the file into place. With `sync`, it survives a power failure once this returns.
-    func finish(sync: Bool) async throws(FileClientError) {
-        let (file, finalizer, size) = (try await self.opened(), self.finalizer, self.offset)
-        try await self.environment.blocking(.disk) { () throws(FileClientError) in
-            try finalizer.finish(file, sizeBytes: size, sync: sync)
+        try await environment.blocking(.disk) { () throws(FileClientError) in
+            try self.finish(file, sizeBytes: sizeBytes)
         }
-        self.files.remove(self.temporary)
-        file.close()
-        self.file = nil
     }
 
-    /// Writes and finalizes a small file in one trip to the disk threads instead of four. Returns
-    /// `false`, and writes nothing, after a checksum mismatch.
-    func finish(whole bytes: [UInt8], sync: Bool) async throws(FileClientError) -> Bool {
-        let (finalizer, check, directory) = (self.finalizer, self.check, self.directory)
-        let folders = Self.folders(of: self.name)
-        self.files.add(self.temporary)
-        defer { self.files.remove(self.temporary) }
-        let isWritten = try await self.environment.blocking(.disk) {
-            () throws(FileClientError) -> Bool in
+    /// Writes a small file in one trip to the disk threads. Returns `false`, and writes nothing, if
+    /// it fails the check.
+    func write(_ bytes: [UInt8], _ check: ContentCheck) async throws(FileClientError) -> Bool {
+        self.track(true)
+        defer { self.track(false) }
+        return try await self.client.environment.blocking(.disk) { () throws(FileClientError) in
             guard check.updated(with: bytes).mismatch == nil else { return false }
-            try Self.createFolders(folders, in: directory, finalizer.files)
-            try finalizer.write(bytes, sync: sync)
+            let file = try self.open()
+            defer { file.close() }
+            try self.finish(file, writing: bytes, sizeBytes: UInt64(bytes.count))
             return true
         }
-        if isWritten { self.progress.moved(bytes.count) }
-        return isWritten
     }
 
-    private var finalizer: Finalizer {
-        Finalizer(
-            files: self.environment.files, temporary: self.temporary, path: self.path,
-            flags: self.flags, modified: self.modified)
-    }
-
-    /// The blocking calls that turn the temporary file into the final one.
-    struct Finalizer: Sendable {
-        let files: any FileSystem
-        let temporary: String
-        let path: String
-        let flags: FileFlags
-        let modified: Timestamp?
-
-        /// Opens the temporary file, which is private if the final one may be.
-        func open(_ mode: FileMode) throws(FileError) -> any File {
-            do throws(FileError) {
-                return try self.files.kind(self.path) == .file || self.flags.isOwnerOnly
-                    ? self.files.openPrivate(self.temporary, mode)
-                    : self.files.open(self.temporary, mode)
-            } catch {
-                // The temporary name wouldn't show the user which file has failed.
-                guard case .system(let call, _, let errno) = error else { throw error }
-                throw .system(call: call, path: self.path, errno: errno)
-            }
-        }
-
-        func write(_ bytes: [UInt8], sync: Bool) throws(FileClientError) {
-            let file = try PartialDownload.calling { () throws(FileError) in
-                try self.open(.create)
-            }
-            defer { file.close() }
-            do throws(FileClientError) {
-                try PartialDownload.calling { () throws(FileError) in try file.write(bytes, at: 0) }
-                try self.finish(file, sizeBytes: UInt64(bytes.count), sync: sync)
-            } catch {
-                self.removeTemporary()
-                throw error
-            }
-        }
-
-        func finish(_ file: any File, sizeBytes: UInt64, sync: Bool) throws(FileClientError) {
-            let isBlocked = try PartialDownload.calling { () throws(FileError) -> Bool in
-                let replaced = try self.files.kind(self.path)
-                if replaced == .directory { return true }
-                // An earlier version of the object may have been longer.
-                if try file.sizeBytes() != sizeBytes { try file.truncate(to: sizeBytes) }
-                if replaced == .file || self.flags.isOwnerOnly {
-                    try self.files.copyPermissions(
-                        from: replaced == .file ? self.path : self.temporary, to: self.temporary,
-                        isOwnerOnly: self.flags.isOwnerOnly)
-                }
-                if self.flags.isExecutable { try self.files.makeExecutable(self.temporary) }
-                if let modified { try self.files.setModified(self.temporary, to: modified) }
-                if sync { try file.sync() }
-                try self.files.rename(self.temporary, to: self.path)
-                if sync { try self.files.syncDirectory(PartialDownload.parent(of: self.path)) }
-                return false
-            }
-            if isBlocked { throw .blockedByEntry(path: self.path, .directory) }
-        }
-
-        func removeTemporary() {
-            do { try self.files.remove(self.temporary) } catch {
-                // The transfer has already failed, and reports that error instead.
-            }
+    /// Tells the client whether to remove the temporary file if the program is interrupted.
+    private func track(_ isTracked: Bool) {
+        self.client.partialFiles.withLock {
+            if isTracked { _ = $0.insert(self.temporary) } else { _ = $0.remove(self.temporary) }
         }
     }
 
-    /// Removes the temporary file.
-    func abandon() async {
-        self.progress.rolledBack(self.offset)
-        self.offset = 0
-        guard let file = self.file else { return }
-        self.file = nil
-        self.files.remove(self.temporary)
-        let finalizer = self.finalizer
-        await self.environment.blocking(.disk) {
+    // MARK: - Blocking calls
+
+    /// Creates the folders, and opens the temporary file. It is private if the final one may be.
+    private func open() throws(FileClientError) -> any File {
+        try Self.createFolders(Self.folders(of: self.name), in: self.directory, self.files)
+        let mode: FileMode = self.isResumable == nil ? .create : .openOrCreate
+        if mode == .openOrCreate, let kind = try self.kind(self.temporary), kind != .file {
+            throw .blockedByEntry(path: self.temporary, kind)
+        }
+        let isPrivate = try self.kind(self.path) == .file || self.flags.isOwnerOnly
+        do throws(FileError) {
+            let file =
+                try isPrivate
+                ? self.files.openPrivate(self.temporary, mode)
+                : self.files.open(self.temporary, mode)
+            guard mode == .openOrCreate, try !file.tryLock() else { return file }
             file.close()
-            finalizer.removeTemporary()
+        } catch {
+            // The temporary name wouldn't show the user which file has failed.
+            guard case .system(let call, _, let errno) = error else { throw .file(error) }
+            throw .file(.system(call: call, path: self.path, errno: errno))
+        }
+        throw .busy(path: self.path)
+    }
+
+    private func finish(
+        _ file: any File, writing bytes: [UInt8] = [], sizeBytes: UInt64
+    ) throws(FileClientError) {
+        var isRenamed = false
+        defer { if !isRenamed, self.isResumable == nil { self.remove() } }
+        let replaced = try self.kind(self.path)
+        if replaced == .directory { throw .blockedByEntry(path: self.path, .directory) }
+        try Self.calling { () throws(FileError) in
+            if !bytes.isEmpty { try file.write(bytes, at: 0) }
+            if try file.sizeBytes() != sizeBytes { try file.truncate(to: sizeBytes) }
+            if replaced == .file || self.flags.isOwnerOnly {
+                try self.files.copyPermissions(
+                    from: replaced == .file ? self.path : self.temporary, to: self.temporary,
+                    isOwnerOnly: self.flags.isOwnerOnly)
+            }
+            if self.flags.isExecutable { try self.files.makeExecutable(self.temporary) }
+            if let modified { try self.files.setModified(self.temporary, to: modified) }
+            if self.syncs { try file.sync() }
+            try self.files.rename(self.temporary, to: self.path)
+            isRenamed = true
+            if self.syncs { try self.files.syncDirectory(Self.parent(of: self.path)) }
         }
     }
 
-    private func opened() async throws(FileClientError) -> any File {
-        if let file = self.file { return file }
-        let finalizer = self.finalizer
-        try await Self.createFolders(
-            Self.folders(of: self.name), in: self.directory, self.environment)
-        self.files.add(self.temporary)
-        let file = try await self.environment.onDisk { () throws(FileError) -> any File in
-            try finalizer.open(.create)
+    private func remove() {
+        do { try self.files.remove(self.temporary) } catch {
+            // The transfer has already failed, and reports that error instead.
         }
-        self.file = file
-        return file
     }
+
+    private func kind(_ path: String) throws(FileClientError) -> FileKind? {
+        do { return try self.files.kind(path) } catch { throw .file(error) }
+    }
+
+    // MARK: - Folders
 
     /// Creates folders below `directory`, outermost first. Throws if an existing entry is not a
     /// folder, since a symbolic link could lead outside the directory.
@@ -234,21 +188,9 @@ final class PartialDownload {
     static func parent(of path: String) -> String {
         path.utf8.lastIndex(of: .slash).map { String(path[..<$0]) } ?? "."
     }
-}
 
-/// Tracks a client's temporary files, so that an interrupted program can remove them.
-final class PartialFiles: Sendable {
-    private let state = Mutex<[String]>([])
-
-    /// Returns the name of a temporary file, which is created next to its target.
-    static func name(digits: some StringProtocol) -> String { ".holdfast-\(digits).part" }
-
-    var paths: [String] { self.state.withLock { $0 } }
-
-    func add(_ path: String) { self.state.withLock { $0.append(path) } }
-    func remove(_ path: String) {
-        self.state.withLock { paths in
-            if let place = paths.firstIndex(of: path) { paths.remove(at: place) }
-        }
+    /// Returns the name of a temporary file, made from the first 8 of these bytes.
+    static func temporaryName(_ bytes: [UInt8]) -> String {
+        ".holdfast-\(Hex.encode(bytes.prefix(8))).part"
     }
 }

@@ -24,8 +24,13 @@ extension FileClient {
             try await self.store(of: object).put(bytes: first, as: object)
             progress.moved(first.count)
         } else if let object = object.overS3 {
-            try await StreamUpload(client: self, object: object, progress: progress).run(
-                first, Int(partBytes), read)
+            let upload = try await self.objects.openUpload(of: object, partBytes: partBytes)
+            self.streamedUploads.withLock { $0[upload.id] = upload }
+            defer { self.streamedUploads.withLock { $0[upload.id] = nil } }
+            try await StreamUpload(
+                client: self, upload: upload, tally: PartTally(progress, isResumable: false),
+                partBytes: partBytes, read: read, last: first
+            ).sendParts()
         } else if let directory = self.options.stateDirectory {
             // The files API needs the size in advance.
             let file = try await self.environment.unnamedFile(in: directory)
@@ -56,64 +61,50 @@ extension FileClient {
 }
 
 /// A multipart upload whose parts are read as they are sent.
-private struct StreamUpload: Sendable {
+private struct StreamUpload: PartUpload {
+    typealias Part = (number: Int, bytes: [UInt8])
+
     let client: FileClient
-    let object: RemotePath
-    let progress: TransferProgress
+    let upload: MultipartUpload
+    let tally: PartTally
+    let partBytes: UInt64
+    let read: @Sendable (Int) async throws(FileClientError) -> [UInt8]
+    /// The bytes that were read last. The first part is read before the upload begins.
+    var last: [UInt8]
+    var partCount = 0
 
-    func run(
-        _ first: [UInt8], _ partBytes: Int,
-        _ read: @Sendable (Int) async throws(FileClientError) -> [UInt8]
-    ) async throws(FileClientError) {
-        let upload = try await self.client.objects.openUpload(
-            of: self.object, partBytes: UInt64(partBytes))
-        self.client.streamedUploads.withLock { $0[upload.id] = upload }
-        defer { self.client.streamedUploads.withLock { $0[upload.id] = nil } }
-        do { try await upload.complete(self.sendParts(of: upload, first, partBytes, read)) } catch {
-            await upload.abandon()
-            throw error
+    var isResumable: Bool { false }
+
+    mutating func nextPart() async throws(FileClientError) -> Part? {
+        if self.partCount > 0 {
+            // A short part is the last. Another read would make a terminal wait for more input.
+            self.last =
+                self.last.count < self.partBytes ? [] : try await self.read(Int(self.partBytes))
+            self.tally.progress.found(files: 0, bytes: UInt64(self.last.count))
         }
+        guard !self.last.isEmpty else {
+            self.tally.progress.foundAll()
+            return nil
+        }
+        self.partCount += 1
+        guard self.partCount <= PartPlan.maxParts else {
+            throw .streamTooLong(self.upload.object, limitBytes: self.partBytes * PartPlan.maxParts)
+        }
+        return (self.partCount, self.last)
     }
 
-    private func sendParts(
-        of upload: MultipartUpload, _ first: [UInt8], _ partBytes: Int,
-        _ read: @Sendable (Int) async throws(FileClientError) -> [UInt8]
-    ) async throws(FileClientError) -> [UploadedPart] {
-        let stop = TransferStop()
-        let parts = Mutex<[UploadedPart]>([])
-        let keep: @Sendable (UploadedPart) -> Void = { part in parts.withLock { $0.append(part) } }
-        let jobs = self.client.permits.count
-        await withTaskGroup(of: Void.self) { group in
-            var piece = first
-            var number = 0
-            while !piece.isEmpty, stop.error == nil {
-                number += 1
-                guard number <= PartPlan.maxParts else {
-                    let limit = UInt64(partBytes) * PartPlan.maxParts
-                    return stop.end(with: .streamTooLong(self.object, limitBytes: limit))
-                }
-                if number > jobs { await group.next() }
-                group.addTask { [piece, number] in
-                    do throws(FileClientError) {
-                        let part = try await upload.put(
-                            part: number, SHA256.hash(piece), sizeBytes: UInt64(piece.count),
-                            subject: self.object.description
-                        ) { .bytes(piece) }
-                        self.progress.moved(piece.count)
-                        keep(part)
-                    } catch {
-                        stop.end(with: error)
-                    }
-                }
-                guard piece.count == partBytes else { break }
-                do throws(FileClientError) { piece = try await read(partBytes) } catch {
-                    return stop.end(with: error)
-                }
-                self.progress.found(files: 0, bytes: UInt64(piece.count))
-            }
-            self.progress.foundAll()
-        }
-        if let failure = stop.error { throw failure }
-        return parts.withLock { $0 }.sorted { $0.number < $1.number }
+    func send(_ part: Part) async throws(FileClientError) -> UploadedPart {
+        let uploaded = try await self.upload.put(
+            part: part.number, SHA256.hash(part.bytes), sizeBytes: UInt64(part.bytes.count),
+            subject: self.upload.object.description
+        ) { .bytes(part.bytes) }
+        self.tally.progress.moved(part.bytes.count)
+        return uploaded
     }
+
+    func complete(_ parts: [UploadedPart]) async throws(FileClientError) {
+        try await self.upload.complete(parts)
+    }
+
+    func abort() async { await self.upload.abandon() }
 }

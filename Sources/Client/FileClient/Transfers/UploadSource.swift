@@ -12,13 +12,12 @@ final class UploadSource {
         case file(FileSection)
     }
 
+    let path: String
     let sizeBytes: UInt64
     let content: Content
     /// The file's status when it was opened.
     let status: FileStatus
-    private let progress: TransferProgress
-    /// The bytes of `whole` content that the progress includes.
-    private var countedBytes: UInt64 = 0
+    private let tally: PartTally
     /// The result of `hash`, once that has been called.
     private var knownHash: [UInt8]?
 
@@ -38,10 +37,11 @@ final class UploadSource {
             file.close()
             return (file, UInt64(bytes.count), status, (bytes, SHA256.hash(bytes)))
         }
-        (self.sizeBytes, self.status, self.progress) = (size, status, progress)
+        let tally = PartTally(progress)
+        (self.path, self.sizeBytes, self.status, self.tally) = (path, size, status, tally)
         self.content =
             whole.map { .whole($0, hash: $1) }
-            ?? .file(FileSection(file, 0..<size, environment, progress))
+            ?? .file(FileSection(file, 0..<size, environment, tally))
     }
 
     /// Returns the SHA-256 of the content, reading the whole file if necessary.
@@ -59,8 +59,8 @@ final class UploadSource {
     func body() -> RequestBody {
         switch self.content {
         case .whole(let bytes, _):
-            self.progress.moved(Int(self.sizeBytes - self.countedBytes))
-            self.countedBytes = self.sizeBytes
+            self.tally.restart(0..<self.sizeBytes)
+            self.tally.moved(bytes.count, of: 0..<self.sizeBytes)
             return .bytes(bytes)
         case .file(let section):
             if self.knownHash == nil { section.digest = SHA256Digest() }
@@ -81,10 +81,9 @@ final class UploadSource {
         async throws(FileClientError)
     {
         do { try await permits.holding(request) } catch {
-            self.progress.rolledBack(self.countedBytes)
+            self.tally.end(isWhole: false)
             guard case .file(let section) = self.content else { throw error }
-            section.rollBack()
-            throw section.error.map { .file($0) } ?? error
+            throw section.cause(of: error, path: self.path)
         }
     }
 }

@@ -345,18 +345,6 @@ import Testing
         #expect(world.store.content("box", "m/x/3") == Array("<a/x/3>".utf8))
     }
 
-    @Test func `without a checksum, a part counts as downloaded only once it is durable`() {
-        let world = EdgeWorld()
-        world.store.set("box", "large", Self.content)
-        world.store.state.withLock { $0.partsOf["box/large"] = ("0", nil) }
-        world.user.disk.failingSync = 0
-        world.run(configure: Self.configure) { client, _ in
-            let progress = TransferProgress()
-            try await client.get(Self.object, into: "/out", progress: progress) { _ in }
-            #expect(progress.counts.filesFailed == 1)
-        }
-    }
-
     @Test func `a copy in parts keeps the content type`() {
         let world = EdgeWorld()
         world.store.set("box", "large", noise((64 << 20) + 1))

@@ -216,6 +216,34 @@ import Testing
         }
     }
 
+    @Test func `a download starts over if the object is replaced before it resumes`() {
+        let world = EdgeWorld(troubles: [[.cutAfter(1_000)]])
+        world.store.set("box", "k", noise(50_000))
+        // Without a checksum, only the ETag keeps the two versions apart.
+        world.store.state.withLock { $0.partsOf["box/k"] = ("0", nil) }
+        world.run { client, environment in
+            let (object, progress) = (RemotePath(bucket: "box", key: "k"), TransferProgress())
+            async let get: Void = client.get(object, as: "k", in: "/out", progress: progress)
+            while world.store.state.withLock({ $0.sentBytes }) == 0 {
+                try await environment.loops[0].sleep(for: .milliseconds(1))
+            }
+            world.store.set("box", "k", noise(40_000, seed: 8))
+            try await get
+            #expect(try await environment.read("/out/k") == noise(40_000, seed: 8))
+            #expect(try await environment.names("/out") == ["k"])
+            #expect(progress.counts.bytesDone == 40_000)
+        }
+    }
+
+    @Test func `a response without a length is downloaded`() {
+        let world = EdgeWorld(troubles: [[.chunked]])
+        world.store.set("box", "k", noise(50_000))
+        world.run { client, environment in
+            try await client.get(RemotePath(bucket: "box", key: "k"), as: "k", in: "/out")
+            #expect(try await environment.read("/out/k") == noise(50_000))
+        }
+    }
+
     @Test func `a corrupt download is retried`() {
         let world = EdgeWorld(troubles: [[.corrupt]])
         world.store.set("box", "k", noise(50_000))
