@@ -70,7 +70,7 @@ let package = Package(
 
         // MARK: Core
         .target(
-            name: "APIDocuments", dependencies: ["Formats", "Primitives"],
+            name: "APIDocuments", dependencies: ["Formats", "HTTPSyntax", "Primitives"],
             path: "Sources/Core/APIDocuments"),
         .target(
             name: "CachePolicy", dependencies: ["Primitives", "Wire"],
@@ -454,7 +454,8 @@ let package = Package(
             name: "WireTests", dependencies: ["Primitives", "TestSupport", "Wire"],
             path: "Tests/Base/WireTests"),
         .testTarget(
-            name: "APIDocumentsTests", dependencies: ["APIDocuments", "APISchema", "Formats"],
+            name: "APIDocumentsTests",
+            dependencies: ["APIDocuments", "APISchema", "FilesAPI", "Formats", "HTTPSyntax"],
             path: "Tests/Core/APIDocumentsTests"),
         .testTarget(
             name: "CachePolicyTests",

@@ -1,7 +1,7 @@
-// APIDocuments declares the JSON requests and responses of the files API, for both the server and
-// its clients. `ops/reference/openapi.yaml` explains their members, and `APIDocumentsTests` checks
-// that the two agree. Start with `APIDocument` for responses, and `RequestDocument` for requests.
-// Only `FileDocument` is coded by hand, for speed.
+// APIDocuments declares the endpoints of the files API, and their JSON requests and responses, for
+// both the server and its clients. `ops/reference/openapi.yaml` explains them, and
+// `APIDocumentsTests` checks that the two agree. Start with `API` for endpoints, `APIDocument` for
+// responses, and `RequestDocument` for requests. Only `FileDocument` is coded by hand, for speed.
 import Formats
 import Primitives
 

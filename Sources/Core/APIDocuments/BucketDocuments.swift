@@ -19,7 +19,9 @@ import Primitives
 }
 
 /// One page of a user's buckets.
-@Memberwise public struct BucketPageDocument: APIDocument {
+@Memberwise public struct BucketPageDocument: PagedDocument {
     public let buckets: [BucketDocument]
     public let cursor: String?
+
+    public var nextCursor: String? { self.cursor }
 }

@@ -22,12 +22,6 @@ import Primitives
     public let state: String
 }
 
-/// A page of the items that are shared with the user.
-@Memberwise public struct SharedWithMeDocument: PagedDocument {
-    public let shares: [ShareDocument]
-    public let nextCursor: String?
-}
-
 /// A page of the grants and links in the user's drives.
 @Memberwise public struct SharedByMeDocument: PagedDocument {
     public let grants: [GrantDocument]

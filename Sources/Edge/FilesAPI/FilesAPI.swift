@@ -1,9 +1,9 @@
 // FilesAPI is the JSON API under `/v1` that the web app, the command line and users' own programs
 // call. `ops/reference/openapi.yaml` is its reference. `PresignedTransfers/` is a second API.
 //
-// Start with `Routes.swift`, which lists every endpoint and its function. `FilesAPI` authenticates
-// and routes a request, and passes it to that function as a `FilesRequest`. Whatever it throws is
-// sent as a problem document.
+// Start with `Routes.swift`, which gives each endpoint of APIDocuments its function. `FilesAPI`
+// authenticates and routes a request, and passes it to that function as a `FilesRequest`. What it
+// returns is the response, and whatever it throws is sent as a problem document.
 
 import Catalog
 import DriveAccess

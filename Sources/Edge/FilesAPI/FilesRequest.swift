@@ -273,20 +273,10 @@ struct FilesRequest: DriveRequest {
 
     // MARK: Response
 
-    func respond(
-        _ status: Status, _ document: some JSONConvertible,
-        headers add: (inout HeaderBlock) -> Void = { _ in }
-    ) async {
-        await self.respond(status, document.json, headers: add)
-    }
-
-    func respond(
-        _ status: Status = .ok, _ document: JSONValue? = nil,
-        headers add: (inout HeaderBlock) -> Void = { _ in }
-    ) async {
+    /// Sends a response. Most operations return their document instead, and their route sends it.
+    func respond(_ status: Status, _ document: JSONValue? = nil) async {
         var headers = self.exchange.makeHeaders()
         headers.addChecked("Cache-Control", "no-store")
-        add(&headers)
         if let timedSince {
             // What else the client measures is the network, so it can tell whether to compress.
             let busy = max(self.exchange.loop.now - timedSince - self.exchange.bodyWait, .zero)

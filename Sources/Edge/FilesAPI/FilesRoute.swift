@@ -1,5 +1,6 @@
 import APIDocuments
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
@@ -12,8 +13,10 @@ package struct FilesRoute: Sendable {
     typealias Operation = @Sendable (FilesRequest) async throws -> Void
 
     package let method: Method
-    /// The path after `/v1/`. `{}` matches one segment, and `{*}` all remaining ones.
+    /// The segments of `Endpoint.pattern`.
     package let pattern: [Substring]
+    /// The endpoint's types, which tests compare with `openapi.yaml`.
+    package let types: (request: any Sendable.Type, response: any Sendable.Type)
     let audience: Audience
     /// The names of its query parameters, or `nil` if third parties may add their own.
     package let parameters: [String]?
@@ -47,15 +50,22 @@ package struct FilesRoute: Sendable {
 
     /// Creates a route that takes no body, unless its function reads that itself.
     ///
-    /// - Parameter query: The names of its parameters, separated by spaces.
-    init(
-        _ method: Method, _ pattern: String, for audience: Audience = .sessions,
-        query: String? = "", conditional isConditional: Bool = false, readsBody: Bool = false,
-        compressed acceptsCompressedBody: Bool = false, setup isForSetup: Bool = false,
-        lookup: Fingerprints.Purpose? = nil, _ operation: @escaping Operation
+    /// - Parameters:
+    ///   - query: The names of its parameters, separated by spaces.
+    ///   - status: The status that goes with a document. A `Void` response is always 204.
+    ///   - operation: Returns the response. It returns `nil` if it has parked the request, or has
+    ///     responded in another way, such as with CSV or with a job.
+    init<Request, Response>(
+        _ endpoint: Endpoint<Request, Response>, for audience: Audience = .sessions,
+        query: String? = "", status: Status = .ok, conditional isConditional: Bool = false,
+        readsBody: Bool = false, compressed acceptsCompressedBody: Bool = false,
+        setup isForSetup: Bool = false, lookup: Fingerprints.Purpose? = nil,
+        _ operation: @escaping @Sendable (FilesRequest) async throws -> Response?
     ) {
-        self.method = method
-        self.pattern = pattern.splitBytes(separator: "/")
+        invariant(readsBody == (Request.self != Void.self), "a function reads the declared body")
+        self.method = endpoint.method
+        self.pattern = endpoint.pattern.splitBytes(separator: "/")
+        self.types = (Request.self, Response.self)
         self.audience = audience
         self.acceptsCompressedBody = acceptsCompressedBody
         self.isForSetup = isForSetup || audience == .anyone
@@ -64,7 +74,9 @@ package struct FilesRoute: Sendable {
         self.isConditional = isConditional
         self.operation = { request in
             if !readsBody { try await request.requireNoBody() }
-            try await operation(request)
+            guard let response = try await operation(request) else { return }
+            let document = (response as? any JSONConvertible)?.json ?? (response as? JSONValue)
+            await request.respond(document == nil ? .noContent : status, document)
         }
     }
 
@@ -78,16 +90,34 @@ package struct FilesRoute: Sendable {
     }
 
     /// Creates a route whose function gets the decoded JSON body.
-    init<Body: RequestDocument>(
-        _ method: Method, _ pattern: String, for audience: Audience = .sessions,
-        conditional isConditional: Bool = false, maxBytes: Int = FilesRequest.defaultMaxBodyBytes,
-        setup isForSetup: Bool = false, lookup: Fingerprints.Purpose? = nil,
-        _ operation: @escaping @Sendable (FilesRequest, Body) async throws -> Void
+    init<Request: RequestDocument, Response>(
+        _ endpoint: Endpoint<Request, Response>, for audience: Audience = .sessions,
+        status: Status = .ok, conditional isConditional: Bool = false,
+        maxBytes: Int = FilesRequest.defaultMaxBodyBytes, setup isForSetup: Bool = false,
+        lookup: Fingerprints.Purpose? = nil,
+        _ operation: @escaping @Sendable (FilesRequest, Request) async throws -> Response?
     ) {
         self.init(
-            method, pattern, for: audience, conditional: isConditional, readsBody: true,
+            endpoint, for: audience, status: status, conditional: isConditional, readsBody: true,
             setup: isForSetup, lookup: lookup
-        ) { try await operation($0, $0.document(maxBytes: maxBytes)) }
+        ) { request -> Response? in
+            try await operation(request, request.document(maxBytes: maxBytes))
+        }
+    }
+
+    /// Creates a route whose function sends its own response.
+    init<Request>(
+        _ endpoint: Endpoint<Request, RawBody>, for audience: Audience = .sessions,
+        query: String? = "", readsBody: Bool = false, compressed: Bool = false,
+        lookup: Fingerprints.Purpose? = nil, _ operation: @escaping Operation
+    ) {
+        self.init(
+            endpoint, for: audience, query: query, status: .ok, readsBody: readsBody,
+            compressed: compressed, lookup: lookup
+        ) { request -> RawBody? in
+            try await operation(request)
+            return nil
+        }
     }
 
     /// Returns the segments that match `{}` and `{*}`, or `nil` if the path doesn't match.

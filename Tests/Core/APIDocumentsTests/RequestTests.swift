@@ -1,65 +1,13 @@
 import APIDocuments
 import APISchema
+import FilesAPI
 import Formats
 import Testing
 
 @Suite struct RequestTests {
-    private static let documents: [String: any RequestDocument.Type] = [
-        "post /v1/sessions": Requests.SignIn.self,
-        "post /v1/me/file-sessions": Requests.FileSession.self,
-        "post /v1/sso/sign-ins": Requests.SignOn.self,
-        "post /v1/me/sso": Requests.SignOnConfirmation.self,
-        "patch /v1/me": Requests.Profile.self,
-        "post /v1/me/reauthenticate": Requests.Reauthentication.self,
-        "put /v1/me/password": Requests.PasswordChange.self,
-        "patch /v1/me/mail": Requests.MailPreferences.self,
-        "put /v1/me/email-confirmation": Requests.EmailConfirmation.self,
-        "put /v1/me/two-factor": Requests.TwoFactor.self,
-        "post /v1/password-reset": Requests.ForgottenPassword.self,
-        "put /v1/password-reset": Requests.PasswordReset.self,
-        "post /v1/invitations": Requests.Invitation.self,
-        "post /v1/access-keys": Requests.NewAccessKey.self,
-        "post /v1/buckets": Requests.NewBucket.self,
-        "put /v1/buckets/{name}/access": Requests.BucketAccess.self,
-        "put /v1/buckets/{name}/expiry": Requests.BucketExpiry.self,
-        "post /v1/webhooks": Requests.NewWebhook.self,
-        "post /v1/user-imports": Requests.UserImport.self,
-        "post /v1/users": Requests.NewUser.self,
-        "patch /v1/users/{name}": Requests.UserChange.self,
-        "put /v1/branding": Requests.Branding.self,
-        "post /v1/config/{section}/test": Requests.ConfigTest.self,
-        "patch /v1/policy": Requests.Policy.self,
-        "post /v1/teams": Requests.NewTeam.self,
-        "patch /v1/teams/{name}": Requests.TeamChange.self,
-        "put /v1/teams/{name}/members/{username}": Requests.Membership.self,
-        "post /v1/teams/{name}/drives": Requests.NewDrive.self,
-        "patch /v1/cluster/setup": Requests.Setup.self,
-        "patch /v1/drives/{name}": Requests.DriveChange.self,
-        "patch /v1/files/{id}": Requests.MoveOrCopy.self,
-        "post /v1/files/{id}/copy": Requests.MoveOrCopy.self,
-        "post /v1/folders": Requests.NewFolder.self,
-        "post /v1/batch": Requests.Batch.self,
-        "post /v1/fetch": Requests.Fetch.self,
-        "post /v1/download-urls": Requests.DownloadURLs.self,
-        "post /v1/files/{id}/rewind": Requests.Rewind.self,
-        "post /v1/files/{id}/grants": Requests.Grant.self,
-        "post /v1/files/{id}/links": Requests.ShareLink.self,
-        "patch /v1/files/{id}/links/{link}": Requests.ShareLink.self,
-        "post /v1/files/{id}/links/{link}/mail": Requests.LinkMail.self,
-        "patch /v1/shares/with-me/{id}": Requests.ShareAnswer.self,
-        "post /v1/me/notifications/read": Requests.ReadNotifications.self,
-        "put /v1/me/photo-folders": Requests.PhotoFolders.self,
-        "post /v1/uploads": Requests.NewUpload.self,
-        "post /v1/uploads/{id}/complete": Requests.UploadCompletion.self,
-        "post /v1/trash/{id}/restore": Requests.Restore.self,
-        "post /files/presigned-url": Requests.UploadInParts.self,
-        "post /files/upload": Requests.PresignedUpload.self,
-        "patch /files/{id}/chunks": Requests.PartReport.self,
-        "post /files/share": Requests.PresignedShare.self,
-        "post /api/initiate-upload": Requests.NewMultipartUpload.self,
-        "post /api/get-presigned-url": Requests.PartURL.self,
-        "post /api/complete-upload": Requests.MultipartCompletion.self,
-    ]
+    private static let documents = SchemaTests.routes.compactMapValues {
+        $0.types.request as? any RequestDocument.Type
+    }
 
     /// The schemas of all JSON bodies. That of a configuration section has no fixed fields.
     private static let schemas: [String: Schema] = {
@@ -67,7 +15,7 @@ import Testing
         let paths = Schema(Schema.root)["paths"]
         for path in paths.keys where path != "/v1/config/{section}" && !path.hasPrefix("/dropbox") {
             for method in paths[path].keys {
-                schemas["\(method) \(path)"] = paths[path][method].body
+                schemas[SchemaTests.name(method, path)] = paths[path][method].body
             }
         }
         return schemas

@@ -1,111 +1,39 @@
 import APIDocuments
 import APISchema
+import FilesAPI
 import Formats
+import HTTPSyntax
 import Testing
 
 @Suite struct SchemaTests {
-    private static let documents: [String: any JSONConvertible.Type] = [
-        "Problem": ProblemDocument.self,
-        "Fetched": FetchedDocument.self,
-        "post /v1/sessions": NewSessionDocument.self,
-        "get /v1/sessions": DocumentList<SessionDocument>.self,
-        "post /v1/me/file-sessions": NewSessionDocument.self,
-        "get /v1/me": AccountDocument.self,
-        "patch /v1/me": UserDocument.self,
-        "put /v1/me/password": NewSessionDocument.self,
-        "get /v1/me/two-factor": TwoFactorDocument.self,
-        "post /v1/me/two-factor": TwoFactorSecretDocument.self,
-        "put /v1/me/two-factor": RecoveryCodesDocument.self,
-        "get /v1/sso": SignOnDocument.self,
-        "post /v1/sso/sign-ins": AuthorizationDocument.self,
-        "post /v1/me/sso": AuthorizationDocument.self,
-        "post /v1/invitations": NewSessionDocument.self,
-        "get /v1/access-keys": DocumentList<AccessKeyDocument>.self,
-        "post /v1/access-keys": NewAccessKeyDocument.self,
-        "get /v1/buckets": BucketPageDocument.self,
-        "get /v1/webhooks": DocumentList<WebhookDocument>.self,
-        "post /v1/webhooks": NewWebhookDocument.self,
-        "post /v1/webhooks/{id}/test": WebhookDeliveryDocument.self,
-        "get /v1/cluster/webhooks": DocumentPage<WebhookDocument>.self,
-        "post /v1/users": NewUserDocument.self,
-        "get /v1/users": UsersDocument.self,
-        "get /v1/directory": DirectoryDocument.self,
-        "get /v1/branding": BrandingDocument.self,
-        "get /v1/config": DocumentList<ConfigSectionDocument>.self,
-        "patch /v1/config/{section}": ConfigSectionDocument.self,
-        "post /v1/config/{section}/test": DocumentList<ConfigFindingDocument>.self,
-        "get /v1/policy": PolicyDocument.self,
-        "post /v1/users/{name}/invitation": InvitationDocument.self,
-        "get /v1/teams": DocumentPage<TeamDocument>.self,
-        "post /v1/teams": NameDocument.self,
-        "get /v1/teams/{name}": TeamDocument.self,
-        "post /v1/teams/{name}/drives": NameDocument.self,
-        "get /v1/cluster/setup": SetupDocument.self,
-        "get /v1/cluster/packages": DocumentList<PackageDocument>.self,
-        "get /v1/cluster/health": DocumentList<HealthDocument>.self,
-        "get /v1/cluster": ClusterDocument.self,
-        "get /v1/edges": EdgesDocument.self,
-        "get /v1/drives": DocumentPage<DriveDocument>.self,
-        "patch /v1/files/{id}": JobDocument.self,
-        "post /v1/batch": BatchDocument.self,
-        "post /v1/download-urls": DownloadURLsDocument.self,
-        "get /v1/files/{id}/children": ChildrenDocument.self,
-        "post /v1/files/{id}/copy": JobDocument.self,
-        "get /v1/files/{id}/text": OpenedTextDocument.self,
-        "put /v1/files/{id}/text": SavedTextDocument.self,
-        "get /v1/files/{id}/replaced-saves/{hash}": ReplacedSaveDocument.self,
-        "get /v1/files/{id}/encoding": EncodingDocument.self,
-        "get /v1/files/{id}/sums": BlockHashesDocument.self,
-        "get /v1/files/{id}/versions": DocumentPage<VersionDocument>.self,
-        "get /v1/files/{id}/rewind": RewindDocument.self,
-        "post /v1/files/{id}/rewind": JobDocument.self,
-        "get /v1/files/{id}/rewind/activity": RewindActivityDocument.self,
-        "get /v1/files/{id}/locks": DocumentList<LockDocument>.self,
-        "post /v1/files/{id}/fences/{writer}": FenceDocument.self,
-        "get /v1/access": AccessExplanationDocument.self,
-        "get /v1/files/{id}/access": AccessListDocument.self,
-        "get /v1/files/{id}/grants": DocumentPage<GrantDocument>.self,
-        "get /v1/rules": RulesDocument.self,
-        "get /v1/links": ShareLinksDocument.self,
-        "get /v1/scanning/findings": FindingsDocument.self,
-        "get /v1/me/links": ShareLinksDocument.self,
-        "post /v1/user-imports": UserImportDocument.self,
-        "get /v1/files/{id}/nested-links": NestedShareLinksDocument.self,
-        "get /v1/files/{id}/links": DocumentList<ShareLinkDocument>.self,
-        "post /v1/files/{id}/links": ShareLinkURLDocument.self,
-        "patch /v1/files/{id}/links/{link}": ShareLinkDocument.self,
-        "post /v1/files/{id}/links/{link}/reveal": ShareLinkURLDocument.self,
-        "get /v1/files/{id}/activity": ItemActivityDocument.self,
-        "get /v1/shares/with-me": SharedWithMeDocument.self,
-        "get /v1/shares/by-me": SharedByMeDocument.self,
-        "get /v1/me/notifications": InboxDocument.self,
-        "get /v1/me/mail": MailPreferencesDocument.self,
-        "patch /v1/me/mail": MailPreferencesDocument.self,
-        "get /v1/search": SearchDocument.self,
-        "get /v1/photos": SearchDocument.self,
-        "get /v1/photos/months": PhotoMonthsDocument.self,
-        "get /v1/files/{id}/locations": PhotoLocationsDocument.self,
-        "get /v1/me/photo-folders": PhotoFoldersDocument.self,
-        "get /v1/favorites": FavoritesDocument.self,
-        "get /v1/uploads": DocumentPage<UploadDocument>.self,
-        "post /v1/uploads": UploadProgressDocument.self,
-        "get /v1/uploads/{id}": UploadProgressDocument.self,
-        "put /v1/uploads/{id}/chunks/{number}": StoredPartDocument.self,
-        "get /v1/jobs": DocumentList<JobDocument>.self,
-        "get /v1/jobs/{id}": JobDocument.self,
-        "get /v1/audit": AuditDocument.self,
-        "get /v1/trash": TrashDocument.self,
-        "get /v1/drives/{name}/backlog": BacklogDocument.self,
-        "get /v1/drives/{name}/usage": DriveUsageDocument.self,
-        "get /v1/drives/{name}/usage/largest": LargestItemsDocument.self,
-        "get /v1/drives/{name}/usage/links": LinkUsageDocument.self,
-        "get /v1/cluster/usage": ClusterUsageDocument.self,
-        "get /v1/cluster/usage/accounts": AccountUsageDocument.self,
-        "get /v1/tree/{id}": TreeDocument.self,
-        "get /v1/mounts": MountsDocument.self,
-        "get /v1/changes": ChangesDocument.self,
-        "get /v1/notifications": FolderChangesDocument.self,
-    ]
+    /// The server's routes, which have the declared types, by a name such as `get /v1/files/{}`.
+    static let routes: [String: FilesRoute] = {
+        var routes: [String: FilesRoute] = [:]
+        for (prefix, table) in [("/v1/", FilesRoute.all), ("/", FilesRoute.presigned)] {
+            for route in table {
+                let path = prefix + route.pattern.joined(separator: "/")
+                routes[Self.name(route.method.description, path)] = route
+            }
+        }
+        return routes
+    }()
+
+    static func name(_ method: String, _ path: String) -> String {
+        "\(method.lowercased()) \(path.replacing(/{[\w*]+}/, with: "{}"))"
+    }
+
+    private static let documents: [String: any JSONConvertible.Type] = {
+        var documents = Self.routes.compactMapValues {
+            $0.types.response as? any JSONConvertible.Type
+        }
+        documents = documents.filter { $0.value != FileDocument.self }
+        documents["Problem"] = ProblemDocument.self
+        documents["Fetched"] = FetchedDocument.self
+        // These respond with a job instead of a file if the client prefers that.
+        documents["patch /v1/files/{}"] = JobDocument.self
+        documents["post /v1/files/{}/copy"] = JobDocument.self
+        return documents
+    }()
 
     /// The schemas of all JSON responses under `/v1`, except those that are just a file. The
     /// presigned API has no document types, so `test_openapi.py` compares its actual responses.
@@ -119,7 +47,7 @@ import Testing
                 for status in responses.keys where status.hasPrefix("2") {
                     let schema = responses[status]["content"]["application/json"]["schema"]
                     guard schema.type != nil, !schema.includes("Entry") else { continue }
-                    schemas["\(method) \(path)"] = schema
+                    schemas[Self.name(method, path)] = schema
                 }
             }
         }
@@ -128,6 +56,20 @@ import Testing
 
     @Test func `every response has a document`() {
         #expect(Set(Self.schemas.keys).symmetricDifference(Self.documents.keys) == [])
+    }
+
+    @Test func `exactly the endpoints that are described with a file declare one`() {
+        let paths = Schema(Schema.root)["paths"]
+        for path in paths.keys where path.hasPrefix("/v1/") {
+            for method in paths[path].keys {
+                guard let route = Self.routes[Self.name(method, path)] else { continue }
+                let isFile = ["200", "201"].contains {
+                    paths[path][method]["responses"][$0]["content"]["application/json"]["schema"]
+                        .includes("Entry")
+                }
+                #expect(isFile == (route.types.response == FileDocument.self), "\(method) \(path)")
+            }
+        }
     }
 
     @Test(arguments: Self.documents.keys.sorted())

@@ -14,7 +14,7 @@ enum OwnBucketOperations {
     private static let bucketsPerPage = 50
     private static let maxChangeAttempts = 10
 
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> BucketPageDocument {
         let owners = Principal(of: try request.caller).owners(as: .manager)
         let access = request.drives.objects
         let (last, deadline) = (request.parameter("cursor") ?? "", request.deadline)
@@ -34,7 +34,7 @@ enum OwnBucketOperations {
             documents.append(self.describe(bucket, status, usage))
         }
         let cursor = page.count < names.count ? page.last?.text : nil
-        await request.respond(.ok, BucketPageDocument(buckets: documents, cursor: cursor))
+        return BucketPageDocument(buckets: documents, cursor: cursor)
     }
 
     private static func describe(_ bucket: Bucket, _ access: PublicAccess, _ usage: BucketUsage)
@@ -68,7 +68,6 @@ enum OwnBucketOperations {
             throw Refusal(
                 .conflict, code: "name-taken", "You already have this bucket", field: "name")
         }
-        await request.respond(.noContent)
     }
 
     static func setAccess(_ request: FilesRequest, _ body: Requests.BucketAccess) async throws {
@@ -123,6 +122,5 @@ enum OwnBucketOperations {
         try await changes.authorizer.authorize(
             principal, AccessRequest(action), in: name, for: request.exchange)
         try await changes.apply(plan(bucket), derivedFrom: bucket)
-        await request.respond(.noContent)
     }
 }

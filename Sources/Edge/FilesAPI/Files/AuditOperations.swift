@@ -9,7 +9,7 @@ import Primitives
 /// The audit log. Managers see a drive's log, and administrators also see the entries about any
 /// account.
 enum AuditOperations {
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> AuditDocument {
         let drive = try DriveOperations.drive(request)
         let isAboutAccount = try self.isAboutAccount(request)
         var subject = try request.subject
@@ -44,10 +44,9 @@ enum AuditOperations {
             page = try await request.query(
                 AuditQuery(of: drive, for: subject, after: place, limit: limit))
         }
-        let document = AuditDocument(
+        return AuditDocument(
             entries: page.items.map { self.describe($0, in: drive) },
             nextCursor: page.next.map { Base64.encodeForURL($0.bytes) })
-        await request.respond(.ok, document)
     }
 
     /// Returns up to `limit` entries without an item. With that many, the page ends at the last.
@@ -70,7 +69,7 @@ enum AuditOperations {
     }
 
     /// Lists who changed an item and when. Addresses and former locations are for managers only.
-    static func listActivity(_ request: FilesRequest) async throws {
+    static func listActivity(_ request: FilesRequest) async throws -> ItemActivityDocument {
         let file = try request.file
         let entries = try await request.query(
             ActivityQuery(of: file.start, for: try request.subject))
@@ -81,7 +80,7 @@ enum AuditOperations {
         // The entries are newest first. Unless they reach back to the item's creation, earlier ones
         // are missing.
         let isComplete = entries.last?.action == .created
-        await request.respond(.ok, ItemActivityDocument(entries: documents, complete: isComplete))
+        return ItemActivityDocument(entries: documents, complete: isComplete)
     }
 
     private static func isAboutAccount(_ request: FilesRequest) throws -> Bool {

@@ -24,7 +24,7 @@ struct BatchOperations: Sendable {
 
     /// Applies the changes, each of which succeeds or fails independently. If one is malformed,
     /// none is applied.
-    static func run(_ request: FilesRequest) async throws {
+    static func run(_ request: FilesRequest) async throws -> BatchDocument {
         let sender = LiveSubject(try request.subject, request.drives)
         let parsed = try await self.changes(of: request)
         let loop = request.exchange.loop
@@ -42,7 +42,7 @@ struct BatchOperations: Sendable {
             case .failure(let error): .failure(request.problem(ofEntry: error))
             }
         }
-        await request.respond(.ok, BatchDocument(results: results))
+        return BatchDocument(results: results)
     }
 
     /// Reads the body. An invalid name fails only its own change, since names come from users.

@@ -17,7 +17,7 @@ import Wire
 enum ChangeOperations {
     private static let maxWaitSeconds = 60
 
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> ChangesDocument? {
         let subject = try request.subject
         var folder = FileReference(subject.user.drive, ItemPath())
         if let id = request.parameter("folder") {
@@ -40,7 +40,7 @@ enum ChangeOperations {
             if cursor.places.isEmpty, seen.isEmpty, wait > 0,
                 try await self.holds(request, for: folder, after: cursor.since, seconds: wait)
             {
-                return
+                return nil
             }
             let query = ItemChangesQuery(
                 below: folder.path, since: cursor.since, seen: [cursor.since, cursor.seen] + seen,
@@ -56,7 +56,7 @@ enum ChangeOperations {
             {
                 (cursor.places, cursor.seen) = (changes.next, changes.folder.item.change)
                 if changes.next.isEmpty { cursor = ChangeCursor(after: changes) }
-                return try await self.respond(
+                return try await self.document(
                     changes, in: folder.drive, cursor, isReset: !changes.isComplete, request)
             }
             if restoreGeneration != nil { throw RestoreGeneration.refusal }
@@ -68,7 +68,7 @@ enum ChangeOperations {
         guard let found = try await self.changes(latest, request) else {
             throw DriveRefusal.noSuchDrive
         }
-        try await self.respond(
+        return try await self.document(
             found, in: folder.drive, ChangeCursor(after: found), isReset: text != nil, request)
     }
 
@@ -117,21 +117,20 @@ enum ChangeOperations {
         return try await request.hold(for: found.topics, seconds: seconds)
     }
 
-    private static func respond(
-        _ changes: ItemChanges, in drive: BucketName, _ cursor: ChangeCursor,
-        isReset: Bool, _ request: FilesRequest
-    ) async throws {
+    private static func document(
+        _ changes: ItemChanges, in drive: BucketName, _ cursor: ChangeCursor, isReset: Bool,
+        _ request: FilesRequest
+    ) async throws -> ChangesDocument {
         let (folder, fields) = (changes.folder, FileDocument.fields(of: request))
         let entries = changes.entries.map { self.describe($0, in: drive, of: folder.owner, fields) }
         let lockState = try await self.lockState(of: folder, in: drive, request)
-        let page = ChangesDocument(
+        return ChangesDocument(
             reset: isReset, changes: entries, cursor: cursor.cursorText,
             hasMore: !cursor.places.isEmpty,
             role: "\(folder.role)", folder: .make(folder, in: drive),
             restoreGeneration: RestoreGeneration.token(created: changes.driveCreated),
             time: ISOTime.text(request.drives.environment.wallClock),
             snapshot: changes.snapshot.map { "\($0)" }, lockState: lockState)
-        await request.respond(.ok, page)
     }
 
     /// Returns a digest of the locks on and below a folder, if the client asks for it. A lock

@@ -25,7 +25,7 @@ enum ContentOperations {
             mayCompress: true)
     }
 
-    static func getEncoding(_ request: FilesRequest) async throws {
+    static func getEncoding(_ request: FilesRequest) async throws -> EncodingDocument {
         let (file, version) = (try request.file, try request.version)
         let encoding = try RequestValue.encoding(request.parameter("encoding"))
         let found = try await request.find(file, version: version, withBytes: true)
@@ -33,26 +33,24 @@ enum ContentOperations {
         guard !found.item.isFolder else { throw DriveRefusal.wrongKind }
         let text = try await request.drive(file.drive).text(
             of: found, as: encoding, reserving: request.exchange.memory, on: request.exchange.loop)
-        await request.respond(.ok, EncodingDocument(of: text))
+        return EncodingDocument(of: text)
     }
 
-    static func openText(_ request: FilesRequest) async throws {
+    static func openText(_ request: FilesRequest) async throws -> OpenedTextDocument {
         let file = try request.file
-        let opened = try await request.perform(as: .editor, on: file) {
+        return try await request.perform(as: .editor, on: file) {
             try await request.openText(at: file.path, in: file.drive)
         }
-        await request.respond(.ok, opened)
     }
 
-    static func saveText(_ request: FilesRequest) async throws {
+    static func saveText(_ request: FilesRequest) async throws -> SavedTextDocument {
         let file = try request.file
-        let saved = try await request.perform(as: .editor, on: file) {
+        return try await request.perform(as: .editor, on: file) {
             try await request.saveText(at: file.path, in: file.drive) { request.parameter($0) }
         }
-        await request.respond(.ok, saved)
     }
 
-    static func put(_ request: FilesRequest) async throws {
+    static func put(_ request: FilesRequest) async throws -> FileDocument? {
         let file = try FileReference(path: request.captures, field: "path")
         // A file ID alone is a valid path too.
         guard !file.path.names.isEmpty || file.path.start != .root else {
@@ -85,7 +83,9 @@ enum ContentOperations {
         let stored = try await request.perform(as: .editor, on: file) {
             try await request.store(ExchangeBody(request.exchange), upload)
         }
-        let isNew = stored.item.created == stored.item.updated
-        await FileOperations.respond(isNew ? .created : .ok, stored, in: file.drive, request)
+        let document = FileOperations.document(stored, in: file.drive, request)
+        guard stored.item.created == stored.item.updated else { return document }
+        await request.respond(.created, document.json)
+        return nil
     }
 }

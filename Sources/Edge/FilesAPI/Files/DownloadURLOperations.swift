@@ -35,7 +35,9 @@ enum DownloadURLOperations {
     }
 
     /// `POST /v1/download-urls`.
-    static func create(_ request: FilesRequest, _ body: Requests.DownloadURLs) async throws {
+    static func create(_ request: FilesRequest, _ body: Requests.DownloadURLs) async throws
+        -> DownloadURLsDocument
+    {
         let rules = try await request.drives.objects.linkRules(deadline: request.deadline)
         let options = try self.options(
             in: body, at: request.drives.environment.wallClock, rules)
@@ -63,7 +65,7 @@ enum DownloadURLOperations {
                 return .failure(request.problem(ofEntry: error))
             }
         }
-        await request.respond(.ok, DownloadURLsDocument(files: files))
+        return DownloadURLsDocument(files: files)
     }
 
     /// Returns the origin from which the client should download.

@@ -17,16 +17,14 @@ enum DriveOperations {
         return drive
     }
 
-    static func backlog(_ request: FilesRequest) async throws {
+    static func backlog(_ request: FilesRequest) async throws -> BacklogDocument {
         guard let drive = BucketName(request.captures[0]) else { throw DriveRefusal.noSuchDrive }
         let work = try await request.drive(drive).usage().thumbnails
-        await request.respond(
-            .ok,
-            BacklogDocument(
-                thumbnails: work.pending, blocked: work.blocked, scanning: work.isScanning))
+        return BacklogDocument(
+            thumbnails: work.pending, blocked: work.blocked, scanning: work.isScanning)
     }
 
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> DocumentPage<DriveDocument> {
         guard let text = request.parameter("owner") else {
             let drives = try await request.userDrives.wholeDrives()
             return try await self.list(drives, for: request.subject, request)
@@ -38,12 +36,13 @@ enum DriveOperations {
         }
         let buckets = try await request.drives.objects.buckets.listBuckets(
             of: owner.owner, deadline: request.deadline)
-        try await self.list(buckets.filter(\.isDrive).map(\.name), for: Subject(owner), request)
+        return try await self.list(
+            buckets.filter(\.isDrive).map(\.name), for: Subject(owner), request)
     }
 
     private static func list(
         _ all: [BucketName], for subject: Subject, _ request: FilesRequest
-    ) async throws {
+    ) async throws -> DocumentPage<DriveDocument> {
         let limit = try request.listLimit
         let start = try request.cursor(parsedBy: { BucketName($0) })
         let drives = all.inPageOrder(own: subject.user.drive, from: start)
@@ -55,8 +54,7 @@ enum DriveOperations {
             // The user may have just lost access, or may see only part of the drive.
             if let use = try usage.unlessRefused() { documents.append(self.describe(use, drive)) }
         }
-        await request.respond(
-            .ok, DocumentPage(documents, nextCursor: drives.dropFirst(limit).first?.text))
+        return DocumentPage(documents, nextCursor: drives.dropFirst(limit).first?.text)
     }
 
     /// Sets a drive's quota.
@@ -66,7 +64,6 @@ enum DriveOperations {
         }
         let quota = try RequestValue.required(body.quotaBytes, "quota_bytes")
         try await request.accounts.setQuota(quota, of: drive)
-        await request.respond(.noContent)
     }
 
     static func describe(_ use: DriveUsage, _ drive: BucketName) -> DriveDocument {

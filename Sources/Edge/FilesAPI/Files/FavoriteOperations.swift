@@ -8,7 +8,7 @@ import Primitives
 /// A user's favorites, which only they can see.
 enum FavoriteOperations {
     /// Lists the favorites that the user can open and that aren't in the trash.
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> FavoritesDocument {
         let items = try await UserFavorites(request.userDrives).locatedItems()
         var files: [FileDocument] = []
         var unavailable: Set<BucketName> = []
@@ -21,8 +21,7 @@ enum FavoriteOperations {
             case .failure: unavailable.insert(item.drive)
             }
         }
-        await request.respond(
-            .ok, FavoritesDocument(files: files, unavailable: unavailable.sorted().map(\.text)))
+        return FavoritesDocument(files: files, unavailable: unavailable.sorted().map(\.text))
     }
 
     static func add(_ request: FilesRequest) async throws {
@@ -33,11 +32,9 @@ enum FavoriteOperations {
                 .conflict, code: "too-many-favorites",
                 "You can have at most \(Favorites.maxCount) favorites")
         }
-        await request.respond(.noContent)
     }
 
     static func remove(_ request: FilesRequest) async throws {
         try await UserFavorites(request.userDrives).remove(request.file.start)
-        await request.respond(.noContent)
     }
 }

@@ -8,13 +8,13 @@ import Primitives
 
 /// Fencing, with which a sync client rules out that an unanswered request takes effect later.
 enum FenceOperations {
-    static func create(_ request: FilesRequest) async throws {
+    static func create(_ request: FilesRequest) async throws -> FenceDocument {
         let file = try request.file
         guard let writer = UInt64(request.captures[1]) else {
             throw Refusal.invalid("writer", "writer must be an unsigned 64-bit number")
         }
         let epoch = try await request.drive(file.drive).fence(writer, at: file.path)
-        await request.respond(.ok, FenceDocument(token: "\(writer).\(epoch)"))
+        return FenceDocument(token: "\(writer).\(epoch)")
     }
 
     /// Returns the token that a request presents, if any.

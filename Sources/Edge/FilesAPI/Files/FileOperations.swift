@@ -9,7 +9,7 @@ import Primitives
 
 /// Operations on files and folders, other than transferring content.
 enum FileOperations {
-    static func find(_ request: FilesRequest) async throws {
+    static func find(_ request: FilesRequest) async throws -> FileDocument {
         guard let path = request.parameter("path") else {
             throw Refusal.invalid("path", "path is missing: /v1/files?path=ada/photos")
         }
@@ -25,47 +25,50 @@ enum FileOperations {
             for name in ["cursor", "fields"] {
                 try RequestValue.refuse(request.parameter(name), name, "without children")
             }
-            return try await self.respond(with: file, request)
+            return try await self.document(of: file, request)
         }
         // Include the first page of children with the folder.
         let limit = try request.number("children", in: 1...CatalogLimits.itemPage, default: 1)
         let page = try await self.page(of: file, limit: limit, request)
         let list = page.folder.item.isFolder ? self.describe(page, in: file.drive, request) : nil
-        await self.respond(.ok, page.folder, in: file.drive, request, children: list.json)
+        var document = self.document(page.folder, in: file.drive, request)
+        document.add(.children, list.json)
+        return document
     }
 
-    static func get(_ request: FilesRequest) async throws {
+    static func get(_ request: FilesRequest) async throws -> FileDocument {
         let file = try request.file
         try await request.checkRestoreGeneration(
             request.parameter("restore_generation"), of: file.drive)
         if request.matchedUpload == nil {
-            do { return try await self.respond(with: file, request) } catch {
+            do { return try await self.document(of: file, request) } catch {
                 guard Refusal(of: error).status == .notFound else { throw error }
             }
         }
         guard let found = try await UploadOperations.unfinishedUpload(of: file, request) else {
             // The upload may have been completed between the two lookups.
-            return try await self.respond(with: file, request)
+            return try await self.document(of: file, request)
         }
-        try await UploadOperations.respond(with: found, in: file.drive, request)
+        return try await UploadOperations.document(of: found, in: file.drive, request)
     }
 
-    static func respond(with file: FileReference, _ request: FilesRequest) async throws {
-        await self.respond(.ok, try await request.find(file).located, in: file.drive, request)
+    static func document(of file: FileReference, _ request: FilesRequest) async throws
+        -> FileDocument
+    {
+        self.document(try await request.find(file).located, in: file.drive, request)
     }
 
-    static func respond(
-        _ status: Status, _ located: LocatedItem, in drive: BucketName, _ request: FilesRequest,
-        children: JSONValue? = nil
-    ) async {
-        var document = FileDocument.make(located, in: drive)
-        if let children { document.add(.children, children) }
-        await request.respond(status, document) { headers in
-            if let tag = ETag(located.item.etag) { headers.add(etag: tag) }
+    /// Returns an item as a response, and adds its ETag to the response's headers.
+    static func document(_ located: LocatedItem, in drive: BucketName, _ request: FilesRequest)
+        -> FileDocument
+    {
+        if let tag = ETag(located.item.etag) {
+            request.exchange.extendHeaders { $0.add(etag: tag) }
         }
+        return FileDocument.make(located, in: drive)
     }
 
-    static func children(_ request: FilesRequest) async throws {
+    static func children(_ request: FilesRequest) async throws -> ChildrenDocument {
         let folder = try request.file
         let limit = try request.number("limit", in: 1...CatalogLimits.itemPage, default: 1_000)
         let page = try await self.page(of: folder, limit: limit, request)
@@ -73,7 +76,7 @@ enum FileOperations {
             throw Refusal(
                 .conflict, code: "wrong-kind", "This is a file. Only folders have children")
         }
-        await request.respond(.ok, self.describe(page, in: folder.drive, request))
+        return self.describe(page, in: folder.drive, request)
     }
 
     private static func page(
@@ -111,17 +114,21 @@ enum FileOperations {
             files: children, nextCursor: next, change: String(page.folder.item.change.rawValue))
     }
 
-    static func createFolder(_ request: FilesRequest, _ body: Requests.NewFolder) async throws {
+    static func createFolder(_ request: FilesRequest, _ body: Requests.NewFolder) async throws
+        -> FileDocument
+    {
         let target = try FileReference(target: body)
         let folder = try await request.perform(as: .editor, on: target) {
             try await request.drive(target.drive).createFolder(
                 target.path, createsParents: body.parents == true)
         }
-        await self.respond(.created, folder, in: target.drive, request)
+        return self.document(folder, in: target.drive, request)
     }
 
     /// Renames or moves an item.
-    static func move(_ request: FilesRequest, _ body: Requests.MoveOrCopy) async throws {
+    static func move(_ request: FilesRequest, _ body: Requests.MoveOrCopy) async throws
+        -> FileDocument?
+    {
         let source = try request.file
         let item = try await request.findPresent(source).item
         let target: FileReference
@@ -139,14 +146,14 @@ enum FileOperations {
                 source.path, to: target.path, createsParents: body.parents == true,
                 replaces: body.replace == true, precondition: try request.precondition())
         }
-        await self.respond(.ok, moved, in: source.drive, request)
+        return self.document(moved, in: source.drive, request)
     }
 
     /// Moves an item to another drive by copying it, then moving the source to the trash.
     private static func move(
         _ source: FileReference, _ item: Item, to target: FileReference,
         _ body: Requests.MoveOrCopy, _ request: FilesRequest
-    ) async throws {
+    ) async throws -> FileDocument? {
         // Without this check, a user who can't remove the source would end up with a copy.
         let folder = FileReference(source.drive, ItemPath(from: item.folder))
         try await request.perform(as: .editor, on: folder) {
@@ -155,8 +162,9 @@ enum FileOperations {
         guard try request.precondition().holds(for: item) else { throw DriveRefusal.changed }
         if JobOperations.isWanted(request), body.replace != true {
             let located = try await request.findPresent(source)
-            return try await JobOperations.start(
+            try await JobOperations.start(
                 located, in: source.drive, to: target, isMove: true, body, request)
+            return nil
         }
         let wanted = try self.copy(source, to: target, body, replacing: .none, request)
         let moved: LocatedItem
@@ -170,11 +178,13 @@ enum FileOperations {
             }
             throw await request.refusal(error, as: .editor, on: [target])
         }
-        await self.respond(.ok, moved, in: target.drive, request)
+        return self.document(moved, in: target.drive, request)
     }
 
     /// Copies a file, or a folder recursively, within a drive or to another one.
-    static func copy(_ request: FilesRequest, _ body: Requests.MoveOrCopy) async throws {
+    static func copy(_ request: FilesRequest, _ body: Requests.MoveOrCopy) async throws
+        -> FileDocument?
+    {
         let source = try request.file
         let target = try FileReference(target: body)
         let precondition = try request.precondition()
@@ -183,8 +193,9 @@ enum FileOperations {
         }
         if JobOperations.isWanted(request), body.replace != true {
             let item = try await request.findPresent(source)
-            return try await JobOperations.start(
+            try await JobOperations.start(
                 item, in: source.drive, to: target, isMove: false, body, request)
+            return nil
         }
         let wanted = try self.copy(
             source, to: target, body, replacing: precondition, request)
@@ -195,7 +206,7 @@ enum FileOperations {
                 throw DriveRefusal.nameTaken
             }
         }
-        await self.respond(.created, copy, in: target.drive, request)
+        return self.document(copy, in: target.drive, request)
     }
 
     /// - Parameter replaced: The precondition on a file that the copy replaces.
@@ -211,12 +222,12 @@ enum FileOperations {
         return copy
     }
 
-    static func delete(_ request: FilesRequest) async throws {
+    static func delete(_ request: FilesRequest) async throws -> FileDocument {
         let file = try request.file
         let deleted = try await request.perform(as: .editor, on: file) {
             try await request.drive(file.drive).delete(
                 file.path, precondition: try request.precondition())
         }
-        await self.respond(.ok, deleted, in: file.drive, request)
+        return self.document(deleted, in: file.drive, request)
     }
 }

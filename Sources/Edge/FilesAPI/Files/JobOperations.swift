@@ -22,6 +22,7 @@ enum JobOperations {
         DriveJobs(request.drives, for: try request.subject, on: request.exchange.loop)
     }
 
+    /// Starts a copy or a move, and responds with its job.
     static func start(
         _ source: LocatedItem, in drive: BucketName, to target: FileReference, isMove: Bool,
         _ body: Requests.MoveOrCopy, _ request: FilesRequest
@@ -30,27 +31,28 @@ enum JobOperations {
         let job = try await jobs.start(
             source, in: drive, to: target.path, in: target.drive, isMove: isMove,
             createsParents: body.parents == true)
-        await self.respond(started: job, request)
+        await request.respond(.accepted, self.document(started: job, request).json)
     }
 
-    static func respond(started job: DriveJob, _ request: FilesRequest) async {
-        await request.respond(.accepted, self.describe(job)) { headers in
-            headers.addChecked("Location", "/v1/jobs/\(String(job.id, radix: 16))")
-        }
+    /// Returns a new job as a response, and adds its location to the response's headers.
+    static func document(started job: DriveJob, _ request: FilesRequest) -> JobDocument {
+        let document = self.describe(job)
+        request.exchange.extendHeaders { $0.addChecked("Location", "/v1/jobs/\(document.id)") }
+        return document
     }
 
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> DocumentList<JobDocument> {
         let jobs = try await self.jobs(request).jobs().map(self.describe)
-        await request.respond(.ok, DocumentList(jobs))
+        return DocumentList(jobs)
     }
 
-    static func get(_ request: FilesRequest) async throws {
+    static func get(_ request: FilesRequest) async throws -> JobDocument {
         let id = UInt64(request.captures[0], radix: 16)
         guard let job = try await self.jobs(request).jobs().first(where: { $0.id == id }) else {
             throw Refusal(.notFound, code: "no-such-job", "You have no such job")
                 .because(.notOwn("job"))
         }
-        await request.respond(.ok, self.describe(job))
+        return self.describe(job)
     }
 
     private static func describe(_ job: DriveJob) -> JobDocument {

@@ -9,14 +9,14 @@ import Primitives
 /// Listing and breaking the locks that WebDAV clients hold.
 enum LockOperations {
     /// Lists the locks that cover an item, and those on its descendants.
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> DocumentList<LockDocument> {
         let file = try request.file
         let found: FoundLocks
         do { found = try await request.drive(file.drive).locks(of: file.path) } catch {
             guard error as? DriveRefusal == .noSuchItem else { throw error }
             // An item in the trash still exists, and has no locks.
             _ = try await request.find(file)
-            return await request.respond(.ok, DocumentList([LockDocument]()))
+            return DocumentList([LockDocument]())
         }
         let located = found.located
         let visible = [located.top, located.item.number] + located.folders.map(\.number)
@@ -25,7 +25,7 @@ enum LockOperations {
             found.covering.map {
                 self.describe($0, on: visible.contains($0.item) ? $0.item : located.top, file.drive)
             } + found.below.map { self.describe($0, on: $0.item, file.drive) }
-        await request.respond(.ok, DocumentList(locks))
+        return DocumentList(locks)
     }
 
     private static func describe(
@@ -45,6 +45,5 @@ enum LockOperations {
         try await request.perform(as: .manager, on: file) {
             try await request.drive(file.drive).unlock(file.path, token: token)
         }
-        await request.respond(.noContent)
     }
 }

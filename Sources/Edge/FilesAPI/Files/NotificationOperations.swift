@@ -15,19 +15,20 @@ import Primitives
 enum NotificationOperations {
     private static let maxWaitSeconds = 60
 
-    static func wait(_ request: FilesRequest) async throws {
+    static func wait(_ request: FilesRequest) async throws -> FolderChangesDocument? {
         let followsAccount = try request.flag("account")
         if request.exchange.head.headers.contains("upgrade") {
-            return try await self.stream(request, followsAccount: followsAccount)
+            try await self.stream(request, followsAccount: followsAccount)
+            return nil
         }
         let seconds = try request.number("wait", in: 0...Self.maxWaitSeconds, default: 30)
         let since = request.parameter("since")
         if since != nil, seconds > 0 { try await request.gateway.admitListener(request.exchange) }
         let view = try await ChangeView(request, followsAccount: false)
         if view.state == since, try await request.hold(for: view.topics, seconds: seconds) {
-            return
+            return nil
         }
-        await request.respond(.ok, FolderChangesDocument(state: view.state, folders: view.folders))
+        return FolderChangesDocument(state: view.state, folders: view.folders)
     }
 
     private static func stream(_ request: FilesRequest, followsAccount: Bool) async throws {

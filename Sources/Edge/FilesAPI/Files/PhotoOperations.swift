@@ -9,17 +9,17 @@ import Primitives
 
 /// A user's timeline of photos and videos, and the folders that it covers.
 enum PhotoOperations {
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> SearchDocument {
         let page = try await self.search(request).page(deadline: request.deadline)
         // Each drive has left out its own copies, but doesn't know those in other drives.
         var seen: Set<[UInt8]> = []
         let results = page.results.filter { result in
             result.located.item.file?.details.contentHash.map { seen.insert($0).inserted } ?? true
         }
-        await SearchOperations.respond(to: request, with: results.map(self.describe), of: page)
+        return SearchOperations.document(with: results.map(self.describe), of: page)
     }
 
-    static func countByMonth(_ request: FilesRequest) async throws {
+    static func countByMonth(_ request: FilesRequest) async throws -> PhotoMonthsDocument {
         var search = try await self.search(request)
         search.limit = 1
         let page = try await search.page(deadline: request.deadline)
@@ -28,14 +28,13 @@ enum PhotoOperations {
             PhotoMonthsDocument.Month(
                 month: "\(month / 100)-\(String(month).suffix(2))", count: Int(count))
         }
-        let document = PhotoMonthsDocument(
+        return PhotoMonthsDocument(
             months: months, unavailable: page.unavailable.sorted().map(\.text),
             indexing: page.indexing.sorted().map(\.text))
-        await request.respond(.ok, document)
     }
 
     /// Counts the photos whose location a link to a file or folder would reveal.
-    static func countLocations(_ request: FilesRequest) async throws {
+    static func countLocations(_ request: FilesRequest) async throws -> PhotoLocationsDocument {
         let file = try request.file
         let item = try await request.findPresent(file).item
         var document = PhotoLocationsDocument(withLocation: 0, complete: true)
@@ -49,12 +48,12 @@ enum PhotoOperations {
                 withLocation: Int(clamping: page.withLocation),
                 complete: page.undecoded == 0 && page.unavailable.isEmpty)
         }
-        await request.respond(.ok, document)
+        return document
     }
 
     /// Lists the chosen folders that the user can still open. It fails if a drive is unavailable,
     /// since a client would save the incomplete list.
-    static func listFolders(_ request: FilesRequest) async throws {
+    static func listFolders(_ request: FilesRequest) async throws -> PhotoFoldersDocument {
         let user = try request.userDrives
         let chosen = try await UserFavorites(user).photoFolders()
         let items = chosen.included + chosen.excluded
@@ -66,7 +65,7 @@ enum PhotoOperations {
             folder.add(.included, .bool(!chosen.excluded.contains(item)))
             if located.isPresent { folders.append(folder) }
         }
-        await request.respond(.ok, PhotoFoldersDocument(folders: folders))
+        return PhotoFoldersDocument(folders: folders)
     }
 
     /// Stores the choice. Access is checked whenever it is used.
@@ -79,7 +78,6 @@ enum PhotoOperations {
                 try FileReference(id: $0, field: "excluded").start
             })
         try await UserFavorites(try request.userDrives).set(folders)
-        await request.respond(.noContent)
     }
 
     private static func search(_ request: FilesRequest) async throws -> DriveSearch {

@@ -13,7 +13,7 @@ enum RewindOperations {
     /// The memory for a plan of `RewindPlan.maxItems`, as far as one user's share allows.
     private static let planBytes = 48 << 20
 
-    static func activity(_ request: FilesRequest) async throws {
+    static func activity(_ request: FilesRequest) async throws -> RewindActivityDocument {
         let (file, rewind) = (try request.file, try self.rewind(request))
         let activity = try await request.perform(as: .editor, on: file) {
             try await rewind.activity()
@@ -29,10 +29,10 @@ enum RewindOperations {
                 changes: burst.count, actions: actions)
         }
         let earliest = ISOTime.text(activity.earliest)
-        await request.respond(.ok, RewindActivityDocument(earliest: earliest, activity: bursts))
+        return RewindActivityDocument(earliest: earliest, activity: bursts)
     }
 
-    static func preview(_ request: FilesRequest) async throws {
+    static func preview(_ request: FilesRequest) async throws -> RewindDocument {
         let limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 100)
         let start = try request.number("cursor", in: 0...Int(Int32.max), default: 0)
         let preview = try await self.preview(to: request.parameter("to"), request)
@@ -49,18 +49,18 @@ enum RewindOperations {
         let counts = RewindPlan.Change.Kind.allCases.map { kind in
             (self.name(of: kind), plan.changes.count { $0.kind == kind })
         }
-        let document = RewindDocument(
+        return RewindDocument(
             counts: NamedValues(counts), mayEvictHistory: plan.mayEvictHistory,
             total: plan.changes.count, changes: page,
             nextCursor: start + limit < plan.changes.count ? "\(start + limit)" : nil)
-        await request.respond(.ok, document)
     }
 
-    static func start(_ request: FilesRequest, _ body: Requests.Rewind) async throws {
+    static func start(_ request: FilesRequest, _ body: Requests.Rewind) async throws -> JobDocument
+    {
         let preview = try await self.preview(to: body.to, request)
         let (jobs, drive) = (try JobOperations.jobs(request), try request.file.drive)
         let job = try await jobs.start(preview, in: drive)
-        await JobOperations.respond(started: job, request)
+        return JobOperations.document(started: job, request)
     }
 
     private static func rewind(_ request: FilesRequest) throws -> FolderRewind {

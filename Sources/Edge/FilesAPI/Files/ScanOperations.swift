@@ -13,7 +13,7 @@ enum ScanOperations {
     private static let noSuchFinding = Refusal(
         .notFound, code: "no-such-finding", "There is no such finding, or its verdict has changed")
 
-    static func listFindings(_ request: FilesRequest) async throws {
+    static func listFindings(_ request: FilesRequest) async throws -> FindingsDocument {
         let verdict = request.parameter("verdict") ?? "infected"
         guard verdict == "infected" || verdict == "not_scanned" else {
             throw Refusal.invalid("verdict", "verdict must be infected or not_scanned")
@@ -29,20 +29,17 @@ enum ScanOperations {
                 foundAt: finding.id.time.map { ISOTime.text($0) },
                 scan: ScanDocument(ScanStatus(finding.verdict, mayRead: false)))
         }
-        await request.respond(
-            .ok, FindingsDocument(findings: findings, nextCursor: page.nextCursor))
+        return FindingsDocument(findings: findings, nextCursor: page.nextCursor)
     }
 
     static func release(_ request: FilesRequest) async throws {
         guard let id = try? FindingID(cursor: request.captures[0]),
             try await request.accounts.release(ReleaseFinding(id, by: try request.subject))
         else { throw Self.noSuchFinding }
-        await request.respond(.noContent)
     }
 
     static func rescan(_ request: FilesRequest) async throws {
         try await request.accounts.requestRescan()
-        await request.respond(.noContent)
     }
 }
 

@@ -9,7 +9,7 @@ import Wire
 
 /// Finds files and folders by name, contents, type and date. Recent files are a search too.
 enum SearchOperations {
-    static func search(_ request: FilesRequest) async throws {
+    static func search(_ request: FilesRequest) async throws -> SearchDocument {
         var search = try self.prepare(try self.options(of: request), for: request)
         if try request.flag("content") {
             try await search.includeContents(
@@ -31,7 +31,7 @@ enum SearchOperations {
             file.add(.snippet, pieces.json)
             return file
         }
-        await self.respond(to: request, with: files, of: page)
+        return self.document(with: files, of: page)
     }
 
     /// Returns a search with the request's range of dates, cursor and limit.
@@ -45,9 +45,7 @@ enum SearchOperations {
         return search
     }
 
-    static func respond(
-        to request: FilesRequest, with files: [FileDocument], of page: DriveSearch.Page
-    ) async {
+    static func document(with files: [FileDocument], of page: DriveSearch.Page) -> SearchDocument {
         var document = SearchDocument(
             files: files, total: Int(page.total), nextCursor: page.next?.cursorText,
             unavailable: page.unavailable.sorted().map(\.text),
@@ -57,7 +55,7 @@ enum SearchOperations {
                 searched: !$0.isOff, unindexed: Int(clamping: $0.unindexed),
                 truncated: Int(clamping: $0.truncated), limited: $0.isLimited)
         }
-        await request.respond(.ok, document)
+        return document
     }
 
     private static func options(of request: FilesRequest) throws -> SearchOptions {

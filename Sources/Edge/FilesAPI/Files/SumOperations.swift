@@ -18,7 +18,7 @@ enum SumOperations {
     /// The maximum number of block hashes in a page, which covers 16 GiB.
     private static let pageBlocks = 4_096
 
-    static func get(_ request: FilesRequest) async throws {
+    static func get(_ request: FilesRequest) async throws -> BlockHashesDocument? {
         let (file, subject) = (try request.file, try request.subject)
         let version = try request.version
         let offset = try self.blocks("offset", in: 0...Int.max / Self.blockBytes / 2, request)
@@ -38,7 +38,7 @@ enum SumOperations {
             for: subject)
         let reader = try await request.drive(file.drive).read(object, on: loop)
         guard let pieceBytes else {
-            return try await self.respond(hashesOf: reader, from: offset, request)
+            return try await self.document(hashesOf: reader, from: offset, request)
         }
         let range = UInt64(offset * Self.blockBytes)..<UInt64((offset + length) * Self.blockBytes)
         var sums = ByteWriter()
@@ -52,20 +52,20 @@ enum SumOperations {
         headers.addChecked("Cache-Control", "no-store")
         headers.addChecked("Content-Type", "application/octet-stream")
         await request.exchange.respond(.ok, headers, body: sums.bytes)
+        return nil
     }
 
-    private static func respond(
+    private static func document(
         hashesOf reader: ObjectReader, from first: Int, _ request: FilesRequest
-    ) async throws {
+    ) async throws -> BlockHashesDocument {
         let blocks = FileBlocks(reader, forClients: true)
         let hashes = try await blocks.hashes(from: first, limit: Self.pageBlocks)
         // `hashes` has 32 bytes for each block.
         let next = first + hashes.count / 32
-        let page = BlockHashesDocument(
+        return BlockHashesDocument(
             versionID: "\(reader.head.version)", size: reader.head.size,
             blocks: Base64.encode(hashes),
             nextOffset: next < blocks.count ? next * Self.blockBytes : nil)
-        await request.respond(.ok, page)
     }
 
     /// Reads a parameter in bytes as a number of blocks. It defaults to the lowest in `range`.

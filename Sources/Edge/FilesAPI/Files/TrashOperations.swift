@@ -8,7 +8,7 @@ import Primitives
 
 /// The trash, where deleted items can be restored until their retention ends.
 enum TrashOperations {
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> TrashDocument {
         let subject = try request.subject
         let drive = try DriveOperations.drive(request)
         let after = try request.parameter("cursor").map(TrashCursor.read)
@@ -26,8 +26,7 @@ enum TrashOperations {
             // empty.
         }
         let files = page.items.map { Self.describe($0, in: drive) }
-        await request.respond(
-            .ok, TrashDocument(files: files, nextCursor: page.next.map(TrashCursor.text)))
+        return TrashDocument(files: files, nextCursor: page.next.map(TrashCursor.text))
     }
 
     private static func describe(_ located: LocatedItem, in drive: BucketName) -> FileDocument {
@@ -41,7 +40,9 @@ enum TrashOperations {
 
     /// Restores an item to its former folder, or to the nearest remaining ancestor. The body may
     /// give a new name.
-    static func restore(_ request: FilesRequest, _ body: Requests.Restore) async throws {
+    static func restore(_ request: FilesRequest, _ body: Requests.Restore) async throws
+        -> FileDocument
+    {
         let file = try request.file
         let found = try await request.find(file)
         guard !found.located.isPresent else {
@@ -51,7 +52,7 @@ enum TrashOperations {
         let restored = try await request.perform(as: .editor, on: file) {
             try await request.drive(file.drive).restore(found.located, as: name)
         }
-        await FileOperations.respond(.ok, restored, in: file.drive, request)
+        return FileOperations.document(restored, in: file.drive, request)
     }
 
     static func empty(_ request: FilesRequest) async throws {
@@ -59,7 +60,6 @@ enum TrashOperations {
         try await request.perform(as: .manager, on: FileReference(drive, ItemPath())) {
             try await request.drive(drive).emptyTrash()
         }
-        await request.respond(.noContent)
     }
 
     static func purge(_ request: FilesRequest) async throws {
@@ -67,7 +67,6 @@ enum TrashOperations {
         try await request.perform(as: .manager, on: file) {
             try await request.drive(file.drive).purge(file.path.start)
         }
-        await request.respond(.noContent)
     }
 }
 

@@ -11,7 +11,7 @@ import Wire
 
 /// Lists everything below a folder, or computes its digest.
 enum TreeOperations {
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> TreeDocument? {
         let folder = try request.file
         let query = TreeQuery(
             below: folder.path, in: folder.drive, for: try request.subject,
@@ -24,7 +24,7 @@ enum TreeOperations {
             request.parameter("restore_generation"), of: folder.drive)
         let page = try await request.query(query)
         let fields = FileDocument.fields(of: request)
-        // A page of 10,000 items would stall the loop.
+        // A page of 10,000 items would stall the loop, and so would its conversion by the route.
         let document = await request.drives.environment.blocking(.compute) {
             var tree = TreeDocument(
                 folder: .make(page.folder, in: folder.drive),
@@ -41,6 +41,7 @@ enum TreeOperations {
             return tree.json
         }
         await request.respond(.ok, document)
+        return nil
     }
 
     private static func digest(of items: some Sequence<Item>) -> String {

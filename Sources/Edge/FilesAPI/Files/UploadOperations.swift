@@ -23,7 +23,9 @@ enum UploadOperations {
 
     // MARK: Starting
 
-    static func create(_ request: FilesRequest, _ body: Requests.NewUpload) async throws {
+    static func create(_ request: FilesRequest, _ body: Requests.NewUpload) async throws
+        -> UploadProgressDocument
+    {
         var wanted = try UploadRequest(body, request)
         wanted.plan.details.fingerprint = try request.declaredFingerprint(body.fingerprint)
         wanted.plan.details.compression = try request.declaredCompression(body.compression)
@@ -43,7 +45,7 @@ enum UploadOperations {
             progress.chunks = try await self.partList(
                 of: upload, name, hashes: wanted.partHashes, request)
         }
-        await request.respond(.created, progress)
+        return progress
     }
 
     /// Returns the file size that a client declares in `size`.
@@ -58,7 +60,7 @@ enum UploadOperations {
 
     // MARK: Continuing
 
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> DocumentPage<UploadDocument> {
         let (subject, limit) = (try request.subject, try request.listLimit)
         let last = try request.parameter("cursor").map { try UploadName(cursor: $0) }
         let isOwn = request.parameter("drive") == nil
@@ -85,7 +87,7 @@ enum UploadOperations {
         listed = Array(listed.prefix(limit))
         if isOwn { listed = try await self.resumable(among: listed, request) }
         let documents = listed.map { self.describe($0.upload, $0.name) }
-        await request.respond(.ok, DocumentPage(documents, nextCursor: next))
+        return DocumentPage(documents, nextCursor: next)
     }
 
     private typealias Listed = (name: UploadName, upload: FileUpload)
@@ -148,11 +150,11 @@ enum UploadOperations {
         return uploads
     }
 
-    /// Responds with the file that an upload will store, and its parts. If the upload has just
-    /// been completed, responds with the file.
-    static func respond(
-        with found: LocatedUpload, in drive: BucketName, _ request: FilesRequest
-    ) async throws {
+    /// Returns the file that an upload will store, and its parts. If the upload has just been
+    /// completed, returns the file.
+    static func document(of found: LocatedUpload, in drive: BucketName, _ request: FilesRequest)
+        async throws -> FileDocument
+    {
         let (upload, name) = (found.upload, UploadName(bucket: drive, id: found.upload.id))
         let planned =
             upload.plan.mode == .openEnded
@@ -165,8 +167,8 @@ enum UploadOperations {
             guard let item = try await self.upload(name, request).finished?.item else {
                 throw DriveRefusal.noSuchItem
             }
-            return try await FileOperations.respond(
-                with: FileReference(drive, ItemPath(from: item)), request)
+            return try await FileOperations.document(
+                of: FileReference(drive, ItemPath(from: item)), request)
         }
         let stored = Dictionary(uniqueKeysWithValues: parts.kept.map { ($0.number, $0) })
         let described = (planned ?? parts.kept.map(\.number)).map { number -> JSONValue in
@@ -185,7 +187,7 @@ enum UploadOperations {
         document.add(.uploadID, .text(self.id(name)))
         document.add(.chunkSize, self.partSize(of: upload))
         document.add(.chunks, .array(described))
-        await request.respond(.ok, document)
+        return document
     }
 
     /// Returns the size of all parts but the last, or null if they are uneven.
@@ -193,7 +195,7 @@ enum UploadOperations {
         upload.plan.mode == .even ? upload.plan.partBytes.json : .null
     }
 
-    static func get(_ request: FilesRequest) async throws {
+    static func get(_ request: FilesRequest) async throws -> UploadProgressDocument {
         let name = try self.name(request)
         let upload = try await self.upload(name, request)
         var progress = self.progress(of: upload, name, file: nil)
@@ -203,16 +205,15 @@ enum UploadOperations {
         let hashes =
             ids.count == upload.plan.partCount ? ids.keys.sorted().compactMap { ids[$0] } : nil
         progress.chunks = try await self.partList(of: upload, name, hashes: hashes, request)
-        await request.respond(.ok, progress)
+        return progress
     }
 
     static func cancel(_ request: FilesRequest) async throws {
         let (name, subject) = (try self.name(request), try request.subject)
         try await request.uploads.cancel(name, by: subject, deadline: request.deadline)
-        await request.respond(.noContent)
     }
 
-    static func putPart(_ request: FilesRequest) async throws {
+    static func putPart(_ request: FilesRequest) async throws -> StoredPartDocument {
         let (name, subject) = (try self.name(request), try request.subject)
         guard let number = Int(request.captures[1]).flatMap({ PartNumber($0) }) else {
             throw Refusal.invalid("chunk", "The chunk number must be from 1 to 10,000")
@@ -244,10 +245,9 @@ enum UploadOperations {
         let (offset, file) = try await self.partStore(request).append(
             range, to: number, of: upload, name, body, sha256: declared.sha256, by: subject,
             on: request.exchange.loop, deadline: request.deadline)
-        let response = StoredPartDocument(
+        return StoredPartDocument(
             status: offset < sizes.upperBound ? "uploading" : "uploaded", offset: offset,
             file: file.map { .make($0, in: name.bucket) })
-        await request.respond(.ok, response)
     }
 
     private static func partStore(_ request: FilesRequest) throws -> FileUploads {
@@ -275,7 +275,7 @@ enum UploadOperations {
     private static func store(
         _ body: any BodySource, _ declared: DeclaredBody, as number: PartNumber,
         of upload: FileUpload, _ name: UploadName, _ request: FilesRequest
-    ) async throws {
+    ) async throws -> StoredPartDocument {
         let stored: FileUploads.ReceivedPart?
         do {
             stored = try await self.partStore(request).store(
@@ -295,8 +295,8 @@ enum UploadOperations {
             )
         }
         let file = stored.file.map { FileDocument.make($0, in: name.bucket) }
-        let response = StoredPartDocument(status: "uploaded", offset: stored.sizeBytes, file: file)
-        await request.respond(.ok, response) { $0.add(etag: stored.etag) }
+        request.exchange.extendHeaders { $0.add(etag: stored.etag) }
+        return StoredPartDocument(status: "uploaded", offset: stored.sizeBytes, file: file)
     }
 
     /// Returns the range of a part that a request sends.
@@ -330,7 +330,9 @@ enum UploadOperations {
 
     /// Completes an upload whose parts have all arrived. This is needed only if its folder was
     /// deleted, or the file that it replaces has changed.
-    static func complete(_ request: FilesRequest, _ body: Requests.UploadCompletion) async throws {
+    static func complete(_ request: FilesRequest, _ body: Requests.UploadCompletion) async throws
+        -> FileDocument
+    {
         let (name, subject) = (try self.name(request), try request.subject)
         let upload = try await self.upload(name, request)
         guard upload.isComplete else {
@@ -350,7 +352,7 @@ enum UploadOperations {
         let file = try await request.uploads.complete(
             upload, name, to: path, by: subject, on: request.exchange.loop,
             deadline: request.deadline)
-        await FileOperations.respond(.ok, file, in: name.bucket, request)
+        return FileOperations.document(file, in: name.bucket, request)
     }
 
     // MARK: Upload IDs

@@ -19,7 +19,7 @@ enum UsageOperations {
 
     // MARK: Managers
 
-    static func getDrive(_ request: FilesRequest) async throws {
+    static func getDrive(_ request: FilesRequest) async throws -> DriveUsageDocument? {
         let count = try self.dayCount(request)
         let table = try self.option("table", among: ["days", "types"], request)
         let drive = try await self.managedDrive(request)
@@ -32,24 +32,24 @@ enum UsageOperations {
             DriveUsageDocument.FileType(type: "\($0.type)", files: $0.files, bytes: $0.bytes)
         }
         guard try self.wantsCSV(request) else {
-            let document = DriveUsageDocument(
+            return DriveUsageDocument(
                 complete: space.history.isComplete, quotaBytes: space.quotaBytes, types: types,
                 days: days)
-            return await request.respond(.ok, document)
         }
         if table == "types" {
             try await self.sendCSV(types.map(\.json), "types", "type files bytes", request)
         } else {
             try await self.sendCSV(days.map(\.json), "usage", Self.dayColumns, request)
         }
+        return nil
     }
 
-    static func listLargest(_ request: FilesRequest) async throws {
+    static func listLargest(_ request: FilesRequest) async throws -> LargestItemsDocument? {
         let kind = try self.option("kind", among: SizeRanking.allCases.map { "\($0)" }, request)
         let list = SizeRanking.allCases.first { "\($0)" == kind } ?? .files
         let (drive, subject) = (try await self.managedDrive(request), try request.subject)
         let columns = "id path bytes modified_at version_id"
-        try await self.respond(
+        return try await self.document(
             kind, columns, request, as: { LargestItemsDocument(items: $0, nextCursor: $1) }
         ) {
             (after, limit) -> Page<LargestItemsDocument.Entry, KeySuffix> in
@@ -73,10 +73,10 @@ enum UsageOperations {
         }
     }
 
-    static func listLinks(_ request: FilesRequest) async throws {
+    static func listLinks(_ request: FilesRequest) async throws -> LinkUsageDocument? {
         let (drive, subject) = (try await self.managedDrive(request), try request.subject)
         let columns = "id file_id path label created_by views downloads"
-        try await self.respond(
+        return try await self.document(
             "links", columns, request, as: { LinkUsageDocument(links: $0, nextCursor: $1) }
         ) {
             (after, limit) -> Page<LinkUsageDocument.Entry, KeySuffix> in
@@ -102,7 +102,7 @@ enum UsageOperations {
 
     // MARK: Administrators
 
-    static func getCluster(_ request: FilesRequest) async throws {
+    static func getCluster(_ request: FilesRequest) async throws -> ClusterUsageDocument? {
         let (count, isCSV) = (try self.dayCount(request), try self.wantsCSV(request))
         let account = request.parameter("account")
         var candidates = [UsageSeries.cluster]
@@ -128,17 +128,17 @@ enum UsageOperations {
         }
         let days = self.describe(history, count: count, request)
         if isCSV {
-            return try await self.sendCSV(days.map(\.json), "usage", Self.dayColumns, request)
+            try await self.sendCSV(days.map(\.json), "usage", Self.dayColumns, request)
+            return nil
         }
         var capacity: ClusterDocument.Capacity?
         if account == nil, let usable = await HealthMonitor(request.cluster).check().capacity {
             capacity = ClusterOperations.describe(usable)
         }
-        await request.respond(
-            .ok, ClusterUsageDocument(complete: history.isComplete, capacity: capacity, days: days))
+        return ClusterUsageDocument(complete: history.isComplete, capacity: capacity, days: days)
     }
 
-    static func listAccounts(_ request: FilesRequest) async throws {
+    static func listAccounts(_ request: FilesRequest) async throws -> AccountUsageDocument? {
         let kind = try self.option("kind", among: ["users", "teams"], request)
         let order = try self.option("order", among: ["storage", "traffic"], request)
         guard kind == "users" || order == "storage" else {
@@ -146,7 +146,7 @@ enum UsageOperations {
         }
         let today = UsageDay.number(at: request.drives.clusterTime)
         let columns = "name owner quota_bytes \(Self.sizeColumns) last_active"
-        try await self.respond(
+        return try await self.document(
             kind, columns, request, as: { AccountUsageDocument(accounts: $0, nextCursor: $1) }
         ) {
             (after, limit) -> Page<AccountUsageDocument.Entry, KeySuffix> in
@@ -208,17 +208,15 @@ enum UsageOperations {
         }
     }
 
-    /// Responds with a page of a list, or streams all pages as CSV.
-    private static func respond<Entry: APIDocument, Document: APIDocument>(
+    /// Returns a page of a list, or `nil` after streaming all pages as CSV.
+    private static func document<Entry: APIDocument, Document: APIDocument>(
         _ name: String, _ columns: String, _ request: FilesRequest,
         as document: ([Entry], String?) -> Document,
         read: (KeySuffix?, Int) async throws -> Page<Entry, KeySuffix>
-    ) async throws {
+    ) async throws -> Document? {
         let isCSV = try self.wantsCSV(request)
         let page = try await RequestedPage<Entry, KeySuffix>(request, read: read)
-        guard isCSV else {
-            return await request.respond(.ok, document(page.items, page.nextCursor))
-        }
+        guard isCSV else { return document(page.items, page.nextCursor) }
         // A client that sets `limit` gets only that page, also as CSV.
         var next = request.parameter("limit") == nil ? page.next : nil
         try await self.sendCSV(page.items.map(\.json), name, columns, request) {
@@ -229,6 +227,7 @@ enum UsageOperations {
             next = more.next
             return more.items.map(\.json)
         }
+        return nil
     }
 
     /// - Parameters:

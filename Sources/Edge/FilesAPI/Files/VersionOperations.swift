@@ -9,7 +9,7 @@ import Primitives
 
 /// Old versions of files, which are kept until their retention ends.
 enum VersionOperations {
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> DocumentPage<VersionDocument> {
         let file = try request.file
         try await request.checkRestoreGeneration(
             request.parameter("restore_generation"), of: file.drive)
@@ -24,7 +24,7 @@ enum VersionOperations {
             }
         }
         let documents = page.items.map(Self.describe)
-        await request.respond(.ok, DocumentPage(documents, nextCursor: page.nextCursor))
+        return DocumentPage(documents, nextCursor: page.nextCursor)
     }
 
     private static func describe(_ version: FileVersion) -> VersionDocument {
@@ -40,14 +40,14 @@ enum VersionOperations {
     }
 
     /// Finds a save that a later one has replaced, by its content hash.
-    static func findReplaced(_ request: FilesRequest) async throws {
+    static func findReplaced(_ request: FilesRequest) async throws -> ReplacedSaveDocument {
         let file = try request.file
         guard let hash = FilesRequest.fingerprint(request.captures[1]) else {
             throw Refusal.invalid("hash", "hash must be a content hash, in hexadecimal")
         }
         let save = try await request.query(
             ReplacedSaveQuery(hash, of: file.path, in: file.drive, for: try request.subject))
-        await request.respond(.ok, ReplacedSaveDocument(versionID: save.version.description))
+        return ReplacedSaveDocument(versionID: save.version.description)
     }
 
     static func id(_ text: String) throws -> VersionID {
@@ -64,11 +64,10 @@ enum VersionOperations {
         try await request.perform(as: .manager, on: file) {
             try await request.drive(file.drive).deleteVersions(version, of: file.path)
         }
-        await request.respond(.noContent)
     }
 
     /// Makes an old version current again. The replaced content is kept as a version.
-    static func restore(_ request: FilesRequest) async throws {
+    static func restore(_ request: FilesRequest) async throws -> FileDocument {
         let file = try request.file
         let version = try self.id(request.captures[1])
         let restored = try await request.perform(as: .editor, on: file) {
@@ -76,6 +75,6 @@ enum VersionOperations {
                 file.path, version: version, to: file.path, precondition: try request.precondition()
             )
         }
-        await FileOperations.respond(.ok, restored, in: file.drive, request)
+        return FileOperations.document(restored, in: file.drive, request)
     }
 }

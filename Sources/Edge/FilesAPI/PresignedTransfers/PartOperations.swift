@@ -27,7 +27,9 @@ enum PartOperations {
     }
 
     /// `POST /api/initiate-upload {fileName}`.
-    static func begin(_ request: FilesRequest, _ body: Requests.NewMultipartUpload) async throws {
+    static func begin(_ request: FilesRequest, _ body: Requests.NewMultipartUpload) async throws
+        -> JSONValue
+    {
         let (user, file) = (try request.user, try self.file(body.fileName))
         // An upload that is opened on the file that it replaces may use that file's quota.
         let query = ItemQuery(file.path, in: user.drive, for: try request.subject)
@@ -37,11 +39,11 @@ enum PartOperations {
             FileUpload.Plan(label: file.name), to: path, in: user.drive, by: request.subject,
             createsParents: false, deadline: request.deadline
         ).id
-        await request.respond(.ok, ["uploadId": .text(id.description)])
+        return ["uploadId": .text(id.description)]
     }
 
     /// `POST /api/get-presigned-url {fileName, uploadId, partNumber}`.
-    static func sign(_ request: FilesRequest, _ body: Requests.PartURL) async throws {
+    static func sign(_ request: FilesRequest, _ body: Requests.PartURL) async throws -> JSONValue {
         let (file, id) = (try self.file(body.fileName), try self.id(body.uploadId))
         guard let part = PartNumber(Int(clamping: body.partNumber)) else {
             throw Refusal.invalid("partNumber", "partNumber must be from 1 to 10,000")
@@ -51,7 +53,7 @@ enum PartOperations {
         let target = try await request.sign(
             [DriveURLs.Target("/api/parts/\(id)/\(part)")], UploadOperations.urlOptions(request))[0]
         let url = request.exchange.url(of: "\(target)&fileName=\(name)")
-        await request.respond(.ok, ["presignedUrl": .text(url)])
+        return ["presignedUrl": .text(url)]
     }
 
     static func put(_ request: FilesRequest) async throws {
@@ -66,11 +68,13 @@ enum PartOperations {
         let etag = try await request.uploads.store(
             number, of: name, label: label, body, declared: declared, by: request.subject,
             on: request.exchange.loop, deadline: request.deadline)
-        await request.respond(.ok) { $0.add(etag: etag) }
+        request.exchange.extendHeaders { $0.add(etag: etag) }
+        await request.respond(.ok)
     }
 
     /// `POST /api/complete-upload {fileName, uploadId, parts: [{PartNumber, ETag}]}`.
     static func complete(_ request: FilesRequest, _ body: Requests.MultipartCompletion) async throws
+        -> JSONValue
     {
         let user = try request.user
         let (file, id) = (try self.file(body.fileName), try self.id(body.uploadId))
@@ -93,7 +97,7 @@ enum PartOperations {
             id, of: OpenFileUpload.key, in: user.drive, deadline: objects.callDeadline)
         guard case .completed(let stored) = state else { throw DriveRefusal.noSuchUpload }
         let etag = JSONValue.text("\"\(stored.etag)\"")
-        await request.respond(.ok, ["status": "uploaded", "size": stored.size.json, "ETag": etag])
+        return ["status": "uploaded", "size": stored.size.json, "ETag": etag]
     }
 
     private struct Part {

@@ -25,7 +25,7 @@ enum PresignedOperations {
     /// - Parameter hashes: The SHA-256 of each part, if the client has named them.
     private static func open(
         _ plan: FileUpload.Plan, named path: String, hashes: [[UInt8]]?, _ request: FilesRequest
-    ) async throws {
+    ) async throws -> JSONValue {
         let target = try self.place(path, request)
         var plan = plan
         plan.precondition = try await request.precondition(checkedAt: target)
@@ -64,11 +64,12 @@ enum PresignedOperations {
             }
             members.append(.init("chunks", .array(described)))
         }
-        await request.respond(.created, .object(members))
+        return .object(members)
     }
 
     /// `POST /files/upload {metadata: {name, size, type, fingerprint}}`.
     static func beginUpload(_ request: FilesRequest, _ body: Requests.PresignedUpload) async throws
+        -> JSONValue
     {
         let metadata = body.metadata
         let size = try UploadOperations.size(metadata.size, field: "metadata.size")
@@ -76,12 +77,14 @@ enum PresignedOperations {
         plan.attributes.contentType = try RequestValue.mediaType(metadata.type, "type")
         plan.details.fingerprint = try request.declaredFingerprint(metadata.fingerprint)
         plan.details.compression = try request.declaredCompression(metadata.compression)
-        try await self.open(plan, named: metadata.name, hashes: nil, request)
+        return try await self.open(plan, named: metadata.name, hashes: nil, request)
     }
 
     /// `POST /files/presigned-url {name, size, mimeType, id, chunks: [{id, size}]}`, where each ID
     /// is a SHA-256. Repeating a call with parts returns the same unfinished upload.
-    static func announce(_ request: FilesRequest, _ body: Requests.UploadInParts) async throws {
+    static func announce(_ request: FilesRequest, _ body: Requests.UploadInParts) async throws
+        -> JSONValue
+    {
         let announcement = try Announcement(body)
         var plan = announcement.plan
         plan.attributes.contentType = try RequestValue.mediaType(body.mimeType, "mimeType")
@@ -92,12 +95,14 @@ enum PresignedOperations {
             throw Refusal.invalid("id", "id and fingerprint are the same SHA-256. Send only one")
         }
         plan.details.compression = try request.declaredCompression(body.compression)
-        try await self.open(plan, named: body.name, hashes: announcement.hashes, request)
+        return try await self.open(plan, named: body.name, hashes: announcement.hashes, request)
     }
 
     /// `PATCH /files/{id}/chunks {chunks: [{id, status}]}` verifies that the parts which are
     /// reported as uploaded are stored. Programs call it after each part, so it lists none.
-    static func checkParts(_ request: FilesRequest, _ body: Requests.PartReport) async throws {
+    static func checkParts(_ request: FilesRequest, _ body: Requests.PartReport) async throws
+        -> FileDocument
+    {
         let file = try request.file
         let reported = try self.uploadedHashes(in: body)
         if let found = try await UploadOperations.unfinishedUpload(of: file, request),
@@ -107,15 +112,14 @@ enum PresignedOperations {
             if let refusal = self.refusal(of: reported, stored: Set(hashes.values)) {
                 throw refusal
             }
-            let document = FileDocument.make(found.upload, at: found.target, of: file.drive)
-            return await request.respond(.ok, document)
+            return FileDocument.make(found.upload, at: found.target, of: file.drive)
         }
         if let stored = try await self.storedHashes(of: file, request),
             let refusal = self.refusal(of: reported, stored: stored)
         {
             throw refusal
         }
-        try await FileOperations.respond(with: file, request)
+        return try await FileOperations.document(of: file, request)
     }
 
     private static func refusal(of reported: [[UInt8]], stored: Set<[UInt8]>) -> Refusal? {
@@ -175,7 +179,7 @@ enum PresignedOperations {
 
     /// `POST /files` with a small file, as the body or in a form. The name comes from the query, a
     /// form field before the file, or the `filename` parameter.
-    static func store(_ request: FilesRequest) async throws {
+    static func store(_ request: FilesRequest) async throws -> JSONValue {
         let head = request.exchange.head
         try RequestValue.refuse(head.headers.text("content-range"), "Content-Range", "here")
         let body: any BodySource
@@ -211,11 +215,10 @@ enum PresignedOperations {
             request.parameter("compression"))
         upload.precondition = try request.precondition()
         let item = try await request.store(body, upload).item
-        let response: JSONValue = [
+        return [
             "file_id": .text(FileDocument.id(item.number, in: target.drive)),
             "name": .text(item.name.description), "size": item.bytes.json,
         ]
-        await request.respond(.created, response)
     }
 
     /// Returns a name for a file that was sent without one.
@@ -246,24 +249,24 @@ enum PresignedOperations {
 
     /// `GET /files/{id}`. Unlike `/v1`, it shows a user's unfinished upload in place of the file
     /// that this would replace, since the client has no other ID for it.
-    static func get(_ request: FilesRequest) async throws {
+    static func get(_ request: FilesRequest) async throws -> FileDocument {
         let file = try request.file
         guard request.matchedUpload != nil || !request.isByFingerprint,
             let found = try await UploadOperations.unfinishedUpload(of: file, request)
-        else { return try await FileOperations.respond(with: file, request) }
-        try await UploadOperations.respond(with: found, in: file.drive, request)
+        else { return try await FileOperations.document(of: file, request) }
+        return try await UploadOperations.document(of: found, in: file.drive, request)
     }
 
-    static func metadata(_ request: FilesRequest) async throws {
+    static func metadata(_ request: FilesRequest) async throws -> JSONValue {
         guard request.matchedUpload == nil else { throw Refusal.stillUploading }
         let located = try await request.findPresent(try request.file)
-        await request.respond(.ok, ["metadata": self.describe(located.item)])
+        return ["metadata": self.describe(located.item)]
     }
 
     private static let downloadSeconds: Int64 = 300
 
     /// Returns a signed URL for the current version that is valid for five minutes.
-    static func download(_ request: FilesRequest) async throws {
+    static func download(_ request: FilesRequest) async throws -> JSONValue {
         let file = try request.file
         let located = try await request.findPresent(file)
         guard let head = located.item.file?.head else { throw DriveRefusal.wrongKind }
@@ -277,12 +280,12 @@ enum PresignedOperations {
         let target = try await request.sign(
             [DriveURLs.Target(path)], DriveURLs.Options(.read, expirySeconds: expiry))[0]
         let url = JSONValue.text(DownloadURLOperations.nearestOrigin(request) + target)
-        await request.respond(.ok, ["download_url": url, "metadata": self.describe(located.item)])
+        return ["download_url": url, "metadata": self.describe(located.item)]
     }
 
     /// `DELETE /files/{id}` cancels the user's unfinished uploads of a file. Only if there is none
     /// does it delete the file. A fingerprint can only cancel, since several files may have it.
-    static func delete(_ request: FilesRequest) async throws {
+    static func delete(_ request: FilesRequest) async throws -> JSONValue {
         let file = try request.file
         guard request.matchedUpload != nil || !request.isByFingerprint else {
             throw Refusal.invalid(
@@ -297,7 +300,7 @@ enum PresignedOperations {
         let precondition = try request.precondition()
         guard !uploads.isEmpty else {
             try await request.drive(file.drive).delete(file.path, precondition: precondition)
-            return await request.respond(.ok, ["status": "deleted"])
+            return ["status": "deleted"]
         }
         // A condition is about the file, and shows that the client didn't mean an upload.
         guard precondition == .none else {
@@ -311,21 +314,23 @@ enum PresignedOperations {
                 UploadName(bucket: file.drive, id: upload.id), by: request.subject,
                 deadline: request.deadline)
         }
-        await request.respond(.ok, ["status": "canceled"])
+        return ["status": "canceled"]
     }
 
     // MARK: Sharing
 
     /// `POST /files/share {file_id, shared_with | users, permissions}`. The default permission is
     /// `read`.
-    static func share(_ request: FilesRequest, _ body: Requests.PresignedShare) async throws {
+    static func share(_ request: FilesRequest, _ body: Requests.PresignedShare) async throws
+        -> JSONValue
+    {
         let file = try await request.fileToShare(body.fileID, field: "file_id")
         let role = try self.role(body.permissions ?? "read")
         let drive = try request.drive(file.drive)
         for name in try await self.users(body, toShare: file, request) {
             try await drive.setRole(role, of: name, on: file.path)
         }
-        await request.respond(.created, ["share_id": .text(file.start.fileID), "status": "shared"])
+        return ["share_id": .text(file.start.fileID), "status": "shared"]
     }
 
     private static func role(_ permissions: String) throws -> DriveRole {

@@ -1,5 +1,7 @@
+import APIDocuments
 import Catalog
 import DriveAccess
+import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
@@ -10,31 +12,33 @@ import Signing
 extension FilesRoute {
     package static let presigned: [FilesRoute] = [
         .init(
-            .post, "files", query: "name compression", conditional: true, readsBody: true,
-            compressed: true,
-            PresignedOperations.store),
-        .init(.post, "files/upload", conditional: true, PresignedOperations.beginUpload),
+            API.Presigned.store, query: "name compression", status: .created, conditional: true,
+            readsBody: true, compressed: true, PresignedOperations.store),
         .init(
-            .post, "files/presigned-url", conditional: true,
+            API.Presigned.beginUpload, status: .created, conditional: true,
+            PresignedOperations.beginUpload),
+        .init(
+            API.Presigned.beginUploadInParts, status: .created, conditional: true,
             maxBytes: PresignedOperations.maxBodyBytes, PresignedOperations.announce),
-        .init(.post, "files/share", PresignedOperations.share),
-        .init(.get, "files/metadata/{}", lookup: .metadata, PresignedOperations.metadata),
-        .init(.get, "files/download/{}", lookup: .content, PresignedOperations.download),
-        .init(.get, "files/{}", lookup: .metadata, PresignedOperations.get),
-        .init(.delete, "files/{}", conditional: true, lookup: .parts, PresignedOperations.delete),
-        .init(.get, "files/{}/presigned-url", lookup: .content, PresignedOperations.download),
+        .init(API.Presigned.share, status: .created, PresignedOperations.share),
+        .init(API.Presigned.getMetadata, lookup: .metadata, PresignedOperations.metadata),
+        .init(API.Presigned.download, lookup: .content, PresignedOperations.download),
+        .init(API.Presigned.getFile, lookup: .metadata, PresignedOperations.get),
         .init(
-            .patch, "files/{}/chunks", maxBytes: PresignedOperations.maxBodyBytes, lookup: .parts,
+            API.Presigned.deleteFile, conditional: true, lookup: .parts, PresignedOperations.delete),
+        .init(API.Presigned.getDownloadURL, lookup: .content, PresignedOperations.download),
+        .init(
+            API.Presigned.checkParts, maxBytes: PresignedOperations.maxBodyBytes, lookup: .parts,
             PresignedOperations.checkParts),
         // A multipart upload can write anywhere in the user's drive, so scoped sessions can't use
         // it.
-        .init(.post, "api/initiate-upload", for: .allFiles, PartOperations.begin),
-        .init(.post, "api/get-presigned-url", for: .allFiles, PartOperations.sign),
+        .init(API.Presigned.beginMultipart, for: .allFiles, PartOperations.begin),
+        .init(API.Presigned.signPart, for: .allFiles, PartOperations.sign),
         .init(
-            .put, "api/parts/{}/{}", for: .allFiles, query: "fileName", readsBody: true,
+            API.Presigned.putPart, for: .allFiles, query: "fileName", readsBody: true,
             compressed: true, PartOperations.put),
         .init(
-            .post, "api/complete-upload", for: .allFiles, conditional: true, maxBytes: 1 << 20,
+            API.Presigned.completeMultipart, for: .allFiles, conditional: true, maxBytes: 1 << 20,
             PartOperations.complete),
     ]
 

@@ -9,7 +9,7 @@ import Primitives
 
 /// Lists, grants and revokes roles on files and folders.
 enum GrantOperations {
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> DocumentPage<GrantDocument> {
         let file = try request.file
         try await self.checkManager(of: file, request)
         let subject = try request.subject
@@ -18,11 +18,11 @@ enum GrantOperations {
                 GrantsQuery(on: file.path, in: file.drive, for: subject, after: after))
         }
         let documents = await self.documents(of: page.items, in: file.drive, request)
-        await request.respond(.ok, DocumentPage(documents, nextCursor: page.nextCursor))
+        return DocumentPage(documents, nextCursor: page.nextCursor)
     }
 
     /// Lists the grants and links that reach an item, as far as the user may see them.
-    static func listAccess(_ request: FilesRequest) async throws {
+    static func listAccess(_ request: FilesRequest) async throws -> AccessListDocument {
         let file = try request.file
         let list = try await request.drive(file.drive).accessList(of: file.path)
         let grants = await self.documents(of: list.grants, in: file.drive, request)
@@ -31,18 +31,16 @@ enum GrantOperations {
                 folder: .make(linked.folder, in: file.drive),
                 links: linked.links.map { ShareLinkOperations.describe($0) })
         }
-        let document = AccessListDocument(
+        return AccessListDocument(
             owner: list.located.owner.text, role: "\(list.located.role)", grants: grants,
             links: list.links.map { ShareLinkOperations.describe($0) }, linkedFolders: folders,
             complete: list.isComplete)
-        await request.respond(.ok, document)
     }
 
     /// Says whether somebody may do something to an item or a bucket that the user manages.
-    static func explain(_ request: FilesRequest) async throws {
-        let answer = try await AccessExplainer(request.drives, for: request.caller.user)
+    static func explain(_ request: FilesRequest) async throws -> AccessExplanationDocument {
+        try await AccessExplainer(request.drives, for: request.caller.user)
             .answer(AccessQuestion(request.parameter), deadline: request.deadline)
-        await request.respond(.ok, answer)
     }
 
     private static func documents(
@@ -71,7 +69,7 @@ enum GrantOperations {
     }
 
     /// Grants a role, or changes an existing one.
-    static func set(_ request: FilesRequest, _ body: Requests.Grant) async throws {
+    static func set(_ request: FilesRequest, _ body: Requests.Grant) async throws -> FileDocument {
         let file = try request.file
         let recipient = try await DirectoryOperations.recipient(body.username, request)
         let role = try RequestValue.role(body.role)
@@ -88,7 +86,7 @@ enum GrantOperations {
                 role, of: recipient, on: file.path,
                 expires: body.expiresAt != nil ? NewSetting(expires) : nil)
         }
-        await FileOperations.respond(.created, item, in: file.drive, request)
+        return FileOperations.document(item, in: file.drive, request)
     }
 
     /// Revokes a grant. Users may revoke their own.
@@ -98,6 +96,5 @@ enum GrantOperations {
         try await request.perform(as: .manager, on: file) {
             try await request.drive(file.drive).setRole(nil, of: recipient, on: file.path)
         }
-        await request.respond(.noContent)
     }
 }

@@ -8,10 +8,10 @@ import Primitives
 
 /// Lists a user's notifications, and marks them as read.
 enum InboxOperations {
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> InboxDocument {
         let documents = try await request.userDrives.notifications().map(self.describe)
         let unread = documents.count { !$0.read }
-        await request.respond(.ok, InboxDocument(notifications: documents, unread: unread))
+        return InboxDocument(notifications: documents, unread: unread)
     }
 
     private static func describe(_ item: InboxItem) -> InboxDocument.Entry {
@@ -36,6 +36,5 @@ enum InboxOperations {
             throw Refusal.invalid("ids", "ids must be a list of notification IDs")
         }
         try await request.userDrives.markNotificationsRead(ids.map { VersionID(rawValue: $0) })
-        await request.respond(.noContent)
     }
 }

@@ -15,35 +15,35 @@ enum LinkListOperations {
     private static let maxPage = 100
     private static let maxConcurrentLookups = 16
 
-    /// Responds with the rules that clients explain to users.
-    static func rules(_ request: FilesRequest) async throws {
+    /// Returns the rules that clients explain to users.
+    static func rules(_ request: FilesRequest) async throws -> RulesDocument {
         let all = try await request.query(DriveRulesQuery())
         let rules = all.links
-        await request.respond(
-            .ok,
-            RulesDocument(
-                allowLinks: rules.allowsLinks, requirePassword: rules.requiresPassword,
-                maxLifetimeDays: rules.maxLifetimeDays.map { Int($0) },
-                retentionDays: Int(all.retentionDays)))
+        return RulesDocument(
+            allowLinks: rules.allowsLinks, requirePassword: rules.requiresPassword,
+            maxLifetimeDays: rules.maxLifetimeDays.map { Int($0) },
+            retentionDays: Int(all.retentionDays))
     }
 
-    static func listOwn(_ request: FilesRequest) async throws {
+    static func listOwn(_ request: FilesRequest) async throws -> ShareLinksDocument {
         let page = try await self.page(by: try request.user, request)
         // The user may have lost access, and mustn't learn what became of the item.
         let items = try await request.userDrives.locatedItems(of: page.map(\.link.item))
-        try await self.respond(page, request) { named in
+        return try await self.document(page, request) { named in
             items[named.link.item].map { FileDocument.make($0, in: named.link.item.drive).path }
         }
     }
 
     /// Administrators see the names of the items, but not their paths. That is audited first.
-    static func listAll(_ request: FilesRequest) async throws {
+    static func listAll(_ request: FilesRequest) async throws -> ShareLinksDocument {
         let text = request.parameter("user")
         let creator = text.flatMap { UserName($0) }
         guard text == nil || creator != nil else { throw Refusal.invalid("user", "Invalid user") }
         let page = try await self.page(by: creator, request)
         try await request.accounts.noteListing(of: page.count, linksBy: creator)
-        try await self.respond(page, request) { $0.name?.description ?? $0.link.item.drive.text }
+        return try await self.document(page, request) {
+            $0.name?.description ?? $0.link.item.drive.text
+        }
     }
 
     private static func page(
@@ -60,10 +60,10 @@ enum LinkListOperations {
             ClusterShareLinksQuery(by: creator, after: after, limit: min(limit, Self.maxPage)))
     }
 
-    private static func respond(
+    private static func document(
         _ page: Page<NamedShareLink, KeySuffix>, _ request: FilesRequest,
         item: (NamedShareLink) -> String?
-    ) async throws {
+    ) async throws -> ShareLinksDocument {
         let (drives, deadline) = (request.drives, request.deadline)
         let rules = try await request.query(DriveRulesQuery()).links
         let states = await page.items.concurrentResults(limit: Self.maxConcurrentLookups) {
@@ -75,9 +75,7 @@ enum LinkListOperations {
                 link: ShareLinkOperations.describe(listed), drive: named.link.item.drive.text,
                 item: item(named))
         }
-        await request.respond(
-            .ok,
-            ShareLinksDocument(links: links, nextCursor: page.next.map { Hex.encode($0.bytes) }))
+        return ShareLinksDocument(links: links, nextCursor: page.next.map { Hex.encode($0.bytes) })
     }
 
     static func revokeOwn(_ request: FilesRequest) async throws {
@@ -95,6 +93,5 @@ enum LinkListOperations {
                 RevokeShareLink(
                     id, in: drive, by: try request.subject, asAdministrator: asAdministrator))
         else { throw ShareLinkOperations.noSuchLink }
-        await request.respond(.noContent)
     }
 }

@@ -7,7 +7,7 @@ import Primitives
 
 /// Lists the shares and team drives that a user can sync, and the shares that were revoked.
 enum MountOperations {
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> MountsDocument {
         let subject = try request.subject
         // A cached list could still contain a share that has just been revoked.
         let mounts = try await Mounts(request.drives).list(
@@ -22,10 +22,9 @@ enum MountOperations {
         }
         // The root stands for a current share that may have been missed.
         let unknown = Set(truncated).sorted().map { DriveItem(.root, in: $0).fileID }
-        let document = MountsDocument(
+        return MountsDocument(
             ownDrive: subject.user.drive.text, mounts: mounts.map(self.describe),
             hidden: ids(areRevoked: false) + unknown, revoked: ids(areRevoked: true))
-        await request.respond(.ok, document)
     }
 
     /// Returns the answered shares, and those others that a client needs to judge a revocation.

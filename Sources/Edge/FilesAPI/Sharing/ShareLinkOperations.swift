@@ -13,9 +13,9 @@ import Primitives
 enum ShareLinkOperations {
     private static let maxLifetimeSeconds: UInt64 = 10 * 365 * 86_400
 
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> DocumentList<ShareLinkDocument> {
         let links = try await self.links(request, to: try request.file)
-        await request.respond(.ok, DocumentList(links.map(self.describe)))
+        return DocumentList(links.map(self.describe))
     }
 
     private static func links(
@@ -41,7 +41,7 @@ enum ShareLinkOperations {
     private static let maxNestedShareLinks = 100
 
     /// Lists the links that a move of the item to another drive would revoke.
-    static func listNested(_ request: FilesRequest) async throws {
+    static func listNested(_ request: FilesRequest) async throws -> NestedShareLinksDocument {
         let file = try request.file
         let drive = try request.drive(file.drive)
         let (count, nested) = try await request.perform(as: .editor, on: file) {
@@ -57,7 +57,7 @@ enum ShareLinkOperations {
                     settings: self.describe(link), file: .make($0, in: file.drive))
             }
         }
-        await request.respond(.ok, NestedShareLinksDocument(count: count, links: links))
+        return NestedShareLinksDocument(count: count, links: links)
     }
 
     static func describe(_ listed: DriveAccess.ListedShareLink) -> ShareLinkDocument {
@@ -96,7 +96,9 @@ enum ShareLinkOperations {
     }
 
     /// Creates a link, and responds with its URL.
-    static func create(_ request: FilesRequest, _ body: Requests.ShareLink) async throws {
+    static func create(_ request: FilesRequest, _ body: Requests.ShareLink) async throws
+        -> ShareLinkURLDocument
+    {
         let file = try request.file
         var link = DriveAccess.NewShareLink()
         link.label = (body.label ?? nil) ?? ""
@@ -109,17 +111,17 @@ enum ShareLinkOperations {
         let secret = try await request.perform(as: .manager, on: file) {
             try await request.drive(file.drive).createLink(link, to: file.path)
         }
-        await request.respond(.created, self.describe(secret: secret.text, request))
+        return self.describe(secret: secret.text, request)
     }
 
     /// Responds with the URL of an existing link, which is audited.
-    static func reveal(_ request: FilesRequest) async throws {
+    static func reveal(_ request: FilesRequest) async throws -> ShareLinkURLDocument {
         let file = try request.file
         let link = try await self.find(request, of: file).link
         let item = try await request.find(file).item
         let secrets = try await request.drive(file.drive).revealSecrets(of: [(link, item)])
         guard let secret = secrets[link.token] else { throw Refusal(.internalError) }
-        await request.respond(.ok, self.describe(secret: secret, request))
+        return self.describe(secret: secret, request)
     }
 
     /// Sends a link by email. That hands out its secret, so it is audited.
@@ -133,7 +135,6 @@ enum ShareLinkOperations {
         let title = item.number == .root ? file.drive.text : item.name.description
         try await request.accounts.send(
             listed.link, titled: title, from: subject.user, to: body.to.values)
-        await request.respond(.noContent)
     }
 
     private static func describe(secret: String, _ request: FilesRequest) -> ShareLinkURLDocument {
@@ -143,7 +144,9 @@ enum ShareLinkOperations {
     }
 
     /// Changes the settings that the body names, and responds with the link.
-    static func change(_ request: FilesRequest, _ body: Requests.ShareLink) async throws {
+    static func change(_ request: FilesRequest, _ body: Requests.ShareLink) async throws
+        -> ShareLinkDocument
+    {
         let file = try request.file
         var changes = ShareLinkChanges()
         changes.label = body.label.map { $0 ?? "" }
@@ -168,7 +171,7 @@ enum ShareLinkOperations {
         try await request.perform(as: .manager, on: file) {
             try await request.drive(link.item.drive).change(link, changes, password: newPassword)
         }
-        await request.respond(.ok, self.describe(try await self.find(request, of: file)))
+        return self.describe(try await self.find(request, of: file))
     }
 
     private static func find(
@@ -194,7 +197,6 @@ enum ShareLinkOperations {
         }
         let isRevoked = try await request.drive(link.item.drive).revoke(link)
         guard isRevoked else { throw self.noSuchLink }
-        await request.respond(.noContent)
     }
 
     // MARK: Link settings

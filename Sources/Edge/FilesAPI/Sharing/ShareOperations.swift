@@ -9,7 +9,7 @@ import Primitives
 
 /// Lists what is shared with a user and by a user.
 enum ShareOperations {
-    static func withMe(_ request: FilesRequest) async throws {
+    static func withMe(_ request: FilesRequest) async throws -> DocumentPage<ShareDocument> {
         let (subject, user) = (try request.subject, try request.userDrives)
         let page = try await user.sharePage(
             from: try request.cursor(parsedBy: { ShareCursor($0) }), limit: try request.listLimit)
@@ -37,8 +37,7 @@ enum ShareOperations {
                     team: notice.recipient == subject.user ? nil : notice.recipient.text,
                     sharedAt: ISOTime.text(share.recorded), state: "\(share.state)"))
         }
-        await request.respond(
-            .ok, SharedWithMeDocument(shares: entries, nextCursor: page.next?.text))
+        return DocumentPage(entries, nextCursor: page.next?.text)
     }
 
     /// Accepts or declines a share.
@@ -54,12 +53,11 @@ enum ShareOperations {
         } catch DriveRefusal.noSuchItem {
             throw Refusal(.notFound, code: "no-such-share", "This is not shared with you")
         }
-        await request.respond(.noContent)
     }
 
     /// Lists the grants and links in the user's drives, and the user's own links in other drives
     /// that they have as a whole. Deleted items are left out.
-    static func byMe(_ request: FilesRequest) async throws {
+    static func byMe(_ request: FilesRequest) async throws -> SharedByMeDocument {
         let page = try await request.userDrives.sharedByUser(
             after: try request.cursor(parsedBy: { ItemShare.Cursor($0) }),
             limit: try request.listLimit)
@@ -77,7 +75,6 @@ enum ShareOperations {
                         file: .make(share.located, in: link.item.drive)))
             }
         }
-        await request.respond(
-            .ok, SharedByMeDocument(grants: grants, links: links, nextCursor: page.next?.text))
+        return SharedByMeDocument(grants: grants, links: links, nextCursor: page.next?.text)
     }
 }

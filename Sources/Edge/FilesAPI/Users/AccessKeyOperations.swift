@@ -10,7 +10,7 @@ import Primitives
 
 /// S3 access keys that users create for themselves.
 enum AccessKeyOperations {
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> DocumentList<AccessKeyDocument> {
         let user = try request.user
         let keys = try await request.accounts.accessKeys(of: user.owner)
         let now = request.drives.environment.wallClock
@@ -21,14 +21,16 @@ enum AccessKeyOperations {
                 expiresAt: key.scope?.expires.map { ISOTime.text($0) },
                 expired: key.scope?.hasExpired(at: now) ?? false)
         }
-        await request.respond(.ok, DocumentList(documents))
+        return DocumentList(documents)
     }
 
-    static func create(_ request: FilesRequest, _ body: Requests.NewAccessKey) async throws {
+    static func create(_ request: FilesRequest, _ body: Requests.NewAccessKey) async throws
+        -> NewAccessKeyDocument
+    {
         let user = try request.user
         let scope = try await self.scope(in: body, request)
         let key = try await request.accounts.createAccessKey(for: user.owner, scope: scope)
-        await request.respond(.created, NewAccessKeyDocument(id: key.id.text, secret: key.secret))
+        return NewAccessKeyDocument(id: key.id.text, secret: key.secret)
     }
 
     private static func scope(in body: Requests.NewAccessKey, _ request: FilesRequest) async throws
@@ -60,6 +62,5 @@ enum AccessKeyOperations {
             throw AccountError.noSuchKey
         }
         try await request.accounts.deleteAccessKey(id, of: user.owner)
-        await request.respond(.noContent)
     }
 }

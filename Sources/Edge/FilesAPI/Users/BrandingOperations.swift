@@ -10,12 +10,11 @@ import Primitives
 enum BrandingOperations {
     private static let pngSignature: [UInt8] = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a]
 
-    static func get(_ request: FilesRequest) async throws {
+    static func get(_ request: FilesRequest) async throws -> BrandingDocument {
         let branding = try await request.drives.query(BrandingQuery(), deadline: request.deadline)
         let color = branding.color.map { "#\(String($0 | 1 << 24, radix: 16).suffix(6))" }
-        let document = BrandingDocument(
+        return BrandingDocument(
             name: branding.name, color: color ?? "", logo: Base64.encode(branding.logo))
-        await request.respond(.ok, document)
     }
 
     static func set(_ request: FilesRequest, _ body: Requests.Branding) async throws {
@@ -34,6 +33,5 @@ enum BrandingOperations {
         }
         try await request.accounts.setBranding(branding)
         request.users.directory.forgetBrand()
-        await request.respond(.noContent)
     }
 }

@@ -16,7 +16,7 @@ import Signing
 enum ClusterOperations {
     private static let path = Array("/v1/cluster".utf8)
 
-    static func get(_ request: FilesRequest) async throws {
+    static func get(_ request: FilesRequest) async throws -> ClusterDocument {
         let cluster = request.cluster
         let status = await HealthMonitor(cluster).check()
         let repairs = status.repairs
@@ -37,7 +37,7 @@ enum ClusterOperations {
                 secondsLeft: operation.secondsLeft.map { Int(clamping: $0) },
                 stalled: operation.isStalled)
         }
-        let document = ClusterDocument(
+        return ClusterDocument(
             problems: problems, nodes: status.nodes.map(Self.describe),
             caches: cluster.caches.map(Self.describe), copies: status.copies,
             toleratedLosses: status.toleratedLosses,
@@ -53,37 +53,36 @@ enum ClusterOperations {
                     waitMilliseconds: $0.waitMilliseconds, refusals: $0.refusals)
             }, capacity: status.capacity.map(Self.describe),
             operations: operations)
-        await request.respond(.ok, document)
     }
 
     /// Lists the failing checks without their details. It needs no recent sign-in, since the web
     /// app's banner must warn an administrator who is doing something else.
-    static func getHealth(_ request: FilesRequest) async throws {
+    static func getHealth(_ request: FilesRequest) async throws -> DocumentList<HealthDocument> {
         guard request.signedIn?.user.isAdministrator == true else { throw Refusal.notAdministrator }
         let status = await HealthMonitor(request.cluster).check()
-        await request.respond(.ok, DocumentList(status.problems.map { self.describe($0.check) }))
+        return DocumentList(status.problems.map { self.describe($0.check) })
     }
 
     /// Lists the packages that edges lack, with the number of files that wait for each.
-    static func listPackages(_ request: FilesRequest) async throws {
+    static func listPackages(_ request: FilesRequest) async throws -> DocumentList<PackageDocument>
+    {
         let awaited = try await MissingPackages(request.cluster).list(by: request.deadline)
         let documents = awaited.map { PackageDocument(name: $0.name, files: $0.files) }
-        await request.respond(.ok, DocumentList(documents))
+        return DocumentList(documents)
     }
 
     /// Says what is left to set up. Like `getHealth`, it needs no recent sign-in.
-    static func getSetup(_ request: FilesRequest) async throws {
+    static func getSetup(_ request: FilesRequest) async throws -> SetupDocument {
         guard request.signedIn?.user.isAdministrator == true else { throw Refusal.notAdministrator }
         let status = await HealthMonitor(request.cluster).check()
         let reports = status.nodes.filter(\.isResponding).compactMap(\.report)
         let key = reports.compactMap(\.newestMasterKey).first
         let saved = try await request.accounts.policy().savedMasterKey
-        let document = SetupDocument(
+        return SetupDocument(
             certificate: request.exchange.isBehindTLSProxy
                 || reports.contains(where: \.hasInstalledCertificate),
             backup: status.backup != nil, masterKey: key,
             masterKeySaved: key != nil && key == saved?.description)
-        await request.respond(.ok, document)
     }
 
     /// Records that the administrator has copied a master key, which no node can observe.
@@ -93,7 +92,6 @@ enum ClusterOperations {
         }
         try await request.accounts.changePolicy(
             ChangeAccountPolicy(hasDirectory: nil, requiresTwoFactor: nil, savedMasterKey: key))
-        await request.respond(.noContent)
     }
 
     /// Names the groups that are down in a 503. The caller's own may be among them, so that they
@@ -112,7 +110,7 @@ enum ClusterOperations {
     }
 
     /// Lists the edges and cache nodes for any user, and names the caller's own cache node.
-    static func listEdges(_ request: FilesRequest) async throws {
+    static func listEdges(_ request: FilesRequest) async throws -> EdgesDocument {
         let (cluster, exchange) = (request.cluster, request.exchange)
         let edges = cluster.caches.compactMap { node -> EdgesDocument.Edge? in
             let record = node.record
@@ -128,7 +126,7 @@ enum ClusterOperations {
         let nearest = IPAddress(exchange.clientAddress).flatMap {
             CacheRoute(for: $0, isSecure: exchange.isSecure, in: cluster).url(for: .signedIn)
         }
-        await request.respond(.ok, EdgesDocument(edges: edges, cacheURL: nearest))
+        return EdgesDocument(edges: edges, cacheURL: nearest)
     }
 
     private static func describe(_ cache: CacheOverview) -> CacheDocument {

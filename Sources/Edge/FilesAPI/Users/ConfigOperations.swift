@@ -10,13 +10,12 @@ import Primitives
 
 /// The cluster's configuration.
 enum ConfigOperations {
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> DocumentList<ConfigSectionDocument> {
         let config = try await request.accounts.config()
-        await request.respond(
-            .ok, DocumentList(ConfigSection.all.map { Self.document(config[$0]) }))
+        return DocumentList(ConfigSection.all.map { Self.document(config[$0]) })
     }
 
-    static func change(_ request: FilesRequest) async throws {
+    static func change(_ request: FilesRequest) async throws -> ConfigSectionDocument {
         let section = try Self.section(of: request)
         guard !section.isOperatorOnly else {
             throw Refusal(
@@ -39,14 +38,15 @@ enum ConfigOperations {
         try await request.accounts.change(section, changes)
         let config = try await request.accounts.config()
         request.users.directory.forgetConfig()
-        await request.respond(.ok, Self.document(config[section]))
+        return Self.document(config[section])
     }
 
-    static func test(_ request: FilesRequest, _ body: Requests.ConfigTest) async throws {
+    static func test(_ request: FilesRequest, _ body: Requests.ConfigTest) async throws
+        -> DocumentList<ConfigFindingDocument>
+    {
         let section = try Self.section(of: request)
         let findings = try await request.accounts.test(section, input: body.input ?? "")
-        await request.respond(
-            .ok, DocumentList(findings.map { ConfigFindingDocument(ok: $0.isOK, text: $0.text) }))
+        return DocumentList(findings.map { ConfigFindingDocument(ok: $0.isOK, text: $0.text) })
     }
 
     private static func section(of request: FilesRequest) throws -> ConfigSection {

@@ -9,7 +9,7 @@ import Primitives
 /// The directory of users and teams, and the policy for all accounts.
 enum DirectoryOperations {
     /// Suggests users and teams to share with.
-    static func search(_ request: FilesRequest) async throws {
+    static func search(_ request: FilesRequest) async throws -> DirectoryDocument {
         let caller = try request.caller
         let text = request.parameter("q") ?? ""
         guard text.utf8.count <= CatalogLimits.userLabelBytes else {
@@ -23,8 +23,7 @@ enum DirectoryOperations {
                 displayName: entry.displayName, email: entry.email,
                 exact: entry.name == found.exact?.name)
         }
-        let document = DirectoryDocument(results: results, truncated: found.isTruncated)
-        await request.respond(.ok, document)
+        return DirectoryDocument(results: results, truncated: found.isTruncated)
     }
 
     /// Returns the user or team that a body's `username` names, which may be an email address.
@@ -39,11 +38,10 @@ enum DirectoryOperations {
         return user
     }
 
-    static func getPolicy(_ request: FilesRequest) async throws {
+    static func getPolicy(_ request: FilesRequest) async throws -> PolicyDocument {
         let policy = try await request.accounts.policy()
-        let document = PolicyDocument(
+        return PolicyDocument(
             directory: policy.hasDirectory, requireTwoFactor: policy.requiresTwoFactor)
-        await request.respond(.ok, document)
     }
 
     static func changePolicy(_ request: FilesRequest, _ body: Requests.Policy) async throws {
@@ -52,6 +50,5 @@ enum DirectoryOperations {
         try await request.accounts.changePolicy(change)
         request.users.directory.forgetPolicy()
         if let session = request.signedIn?.session { request.users.forget(session.token) }
-        await request.respond(.noContent)
     }
 }

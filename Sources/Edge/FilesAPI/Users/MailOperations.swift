@@ -13,13 +13,13 @@ enum MailOperations {
     /// Every request for a reset takes this long, so that the time doesn't reveal an account.
     private static let resetDuration: Duration = .seconds(1)
 
-    static func getPreferences(_ request: FilesRequest) async throws {
+    static func getPreferences(_ request: FilesRequest) async throws -> MailPreferencesDocument {
         let user = try await request.query(UserQuery(try request.user))
-        try await self.respond(muted: user.mutedMail, request)
+        return try await self.document(muted: user.mutedMail, request)
     }
 
     static func changePreferences(_ request: FilesRequest, _ body: Requests.MailPreferences)
-        async throws
+        async throws -> MailPreferencesDocument
     {
         let user = try await request.query(UserQuery(try request.user))
         let topics: [(isOn: Bool?, topic: MailTopic)] = [
@@ -31,20 +31,20 @@ enum MailOperations {
         var changes = UserChanges()
         changes.mutedMail = muted
         try await request.accounts.change(user.name, changes)
-        try await self.respond(muted: muted, request)
+        return try await self.document(muted: muted, request)
     }
 
-    private static func respond(muted: [MailTopic], _ request: FilesRequest) async throws {
-        let document = MailPreferencesDocument(
+    private static func document(muted: [MailTopic], _ request: FilesRequest) async throws
+        -> MailPreferencesDocument
+    {
+        MailPreferencesDocument(
             available: try await request.accounts.config().sendsMail,
             shares: !muted.contains(.shares), files: !muted.contains(.files),
             signIns: !muted.contains(.signIns), health: !muted.contains(.health))
-        await request.respond(.ok, document)
     }
 
     static func requestConfirmation(_ request: FilesRequest) async throws {
         try await request.accounts.requestConfirmation(of: try request.user)
-        await request.respond(.noContent)
     }
 
     /// Needs the user's session too. Otherwise a mail scanner or a careless click would give the
@@ -53,7 +53,6 @@ enum MailOperations {
         let signedIn = try request.caller
         try await request.accounts.confirmEmail(of: signedIn.user.name, token: body.token)
         request.users.forget(signedIn.session.token)
-        await request.respond(.noContent)
     }
 
     /// Responds alike whether or not the account exists and gets a mail.
@@ -72,7 +71,6 @@ enum MailOperations {
             _ = try await request.submit(RequestPasswordReset(of: name))
         }
         try await loop.sleep(for: max(end - loop.now, .zero))
-        await request.respond(.noContent)
     }
 
     /// Signs nobody in, since two-factor authentication stays on.
@@ -80,6 +78,5 @@ enum MailOperations {
     {
         try await request.accounts.resetPassword(
             of: RequestValue.user(body.username), token: body.token, to: body.password)
-        await request.respond(.noContent)
     }
 }

@@ -14,23 +14,27 @@ enum SessionOperations {
         .notFound, code: "no-such-session", "You have no such session"
     ).because(.notOwn("session"))
 
-    static func create(_ request: FilesRequest, _ body: Requests.SignIn) async throws {
+    static func create(_ request: FilesRequest, _ body: Requests.SignIn) async throws
+        -> NewSessionDocument
+    {
         var signIn = UserAuthenticator.SignIn(
             name: body.username, password: body.password, label: self.label(body.label, request),
             address: request.address)
         signIn.code = body.code
         signIn.scope = try body.scope.map(self.scope)
-        try await self.respond(signingIn: signIn, request)
+        return try await self.signIn(signIn, request)
     }
 
     /// Creates a session for files only, which a device can keep in place of the request's.
-    static func derive(_ request: FilesRequest, _ body: Requests.FileSession) async throws {
+    static func derive(_ request: FilesRequest, _ body: Requests.FileSession) async throws
+        -> NewSessionDocument
+    {
         guard let parent = request.signedIn?.session else { throw Self.noSuchSession }
         let origin = RequestOrigin(
             address: request.address, label: self.label(body.label, request))
         let session = try await request.users.derive(
             from: parent, scope: try body.scope.map(self.scope) ?? .allFiles, origin: origin)
-        await request.respond(.created, self.describe(session))
+        return self.describe(session)
     }
 
     /// Confirms the password, which allows the session sensitive actions for ten minutes.
@@ -38,7 +42,6 @@ enum SessionOperations {
         async throws
     {
         try await self.reauthenticate(request, password: body.password, code: body.code)
-        await request.respond(.noContent)
     }
 
     /// Verifies the user's password and two-factor code.
@@ -64,13 +67,13 @@ enum SessionOperations {
         return AccessScope(try scope.role.map(RequestValue.role) ?? .manager, on: item?.start)
     }
 
-    /// Signs a user in, and responds with the new session.
-    static func respond(
-        signingIn signIn: UserAuthenticator.SignIn, _ request: FilesRequest
-    ) async throws {
+    /// Signs a user in, and returns the new session. The response may set it as a cookie too.
+    static func signIn(_ signIn: UserAuthenticator.SignIn, _ request: FilesRequest) async throws
+        -> NewSessionDocument
+    {
         let session = try await request.users.signIn(signIn)
         request.exchange.charge(.user(session.user.text))
-        await request.respond(.created, self.describe(session)) { headers in
+        request.exchange.extendHeaders { headers in
             // A scoped session is for an app. The browser that requests it keeps its own.
             guard signIn.scope == nil else { return }
             // Prevent login CSRF. Browsers send `Origin` with cross-origin requests, and don't let
@@ -82,9 +85,10 @@ enum SessionOperations {
             let cookie = SessionCookie(for: request.exchange)
             headers.addChecked("Set-Cookie", cookie.header(token: session.token))
         }
+        return self.describe(session)
     }
 
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> DocumentList<SessionDocument> {
         let user = try request.user
         let sessions = try await request.users.sessions(of: user)
         let current = request.signedIn?.session.token
@@ -96,7 +100,7 @@ enum SessionOperations {
                 scope: session.scope.map { .init(role: "\($0.role)", folder: $0.item?.fileID) },
                 current: session.token == current)
         }
-        await request.respond(.ok, DocumentList(documents))
+        return DocumentList(documents)
     }
 
     private static func describe(_ session: UserAuthenticator.NewSession) -> NewSessionDocument {
@@ -115,6 +119,5 @@ enum SessionOperations {
             throw Self.noSuchSession
         }
         _ = try await request.users.revoke(session.token, of: user, for: request.exchange)
-        await request.respond(.noContent)
     }
 }

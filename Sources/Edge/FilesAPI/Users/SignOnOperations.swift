@@ -10,20 +10,21 @@ import Primitives
 /// Single sign-on with OpenID Connect.
 enum SignOnOperations {
     /// Says what the sign-in page offers, and how the request's user signs in.
-    static func get(_ request: FilesRequest) async throws {
+    static func get(_ request: FilesRequest) async throws -> SignOnDocument {
         let config = try await request.users.directory.config()
         var isRecent = false
         if let session = request.signedIn?.session {
             isRecent = try await request.users.isRecentlyAuthenticated(session)
         }
-        let document = SignOnDocument(
+        return SignOnDocument(
             provider: config.signOn?.name, passwords: config.allowsPasswords,
             recentSignIn: isRecent)
-        await request.respond(.ok, document)
     }
 
     /// Begins a sign-in that creates a session, for an invited user too.
-    static func begin(_ request: FilesRequest, _ body: Requests.SignOn) async throws {
+    static func begin(_ request: FilesRequest, _ body: Requests.SignOn) async throws
+        -> AuthorizationDocument
+    {
         var purpose = SignOnFlow.Purpose.browser
         if let secret = body.invitation {
             let name = try RequestValue.required(body.username, "username")
@@ -32,26 +33,28 @@ enum SignOnOperations {
             try RequestValue.refuse(body.username, "username", "without invitation")
         }
         let label = SessionOperations.label(body.label, request)
-        try await self.begin(purpose, label: label, route: body.route, request)
+        return try await self.begin(purpose, label: label, route: body.route, request)
     }
 
     /// Begins a sign-in that reauthenticates the request's session, or links its user's identity.
-    static func confirm(_ request: FilesRequest, _ body: Requests.SignOnConfirmation) async throws {
+    static func confirm(_ request: FilesRequest, _ body: Requests.SignOnConfirmation) async throws
+        -> AuthorizationDocument
+    {
         guard let signedIn = request.signedIn,
             let token = UserAuthenticator.token(of: request.exchange)
         else { throw Refusal.notSignedIn }
         // The leader checks this too, but only when the user comes back.
         if signedIn.user.identity == nil { try await request.require(.recentSignIn) }
-        try await self.begin(
+        return try await self.begin(
             .session(token: token), label: signedIn.session.label, route: body.route, request)
     }
 
     private static func begin(
         _ purpose: SignOnFlow.Purpose, label: String, route: String?, _ request: FilesRequest
-    ) async throws {
+    ) async throws -> AuthorizationDocument {
         let url = try await request.users.beginSignOn(
             for: purpose, label: label, route: route, request.exchange)
-        await request.respond(.created, AuthorizationDocument(url: url))
+        return AuthorizationDocument(url: url)
     }
 
     /// The redirect URI. A user sees its response, so errors are pages too.
@@ -86,6 +89,5 @@ enum SignOnOperations {
     static func unlink(_ request: FilesRequest) async throws {
         let name = try request.username(at: 0)
         try await request.accounts.unlinkIdentity(of: name)
-        await request.respond(.noContent)
     }
 }

@@ -19,7 +19,7 @@ enum TeamOperations {
     }
 
     /// Lists the user's teams, or all teams for administrators who don't pass `mine`.
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> DocumentPage<TeamDocument> {
         let user = try request.caller.user
         let seesAll = try request.flag("mine") ? false : try await request.actsAsAdministrator()
         let accounts = request.accounts
@@ -40,10 +40,10 @@ enum TeamOperations {
         }
         let names = await self.displayNames(in: page.items, request)
         let documents = page.items.map { self.describe($0, displayNames: names) }
-        await request.respond(.ok, DocumentPage(documents, nextCursor: page.nextCursor))
+        return DocumentPage(documents, nextCursor: page.nextCursor)
     }
 
-    static func get(_ request: FilesRequest) async throws {
+    static func get(_ request: FilesRequest) async throws -> TeamDocument {
         let name = try self.name(request)
         let user = try request.caller.user
         if !user.teams.contains(where: { $0.team == name }),
@@ -53,7 +53,7 @@ enum TeamOperations {
         }
         let team = try await request.accounts.team(name)
         let names = await self.displayNames(in: [team], request)
-        await request.respond(.ok, self.describe(team, displayNames: names))
+        return self.describe(team, displayNames: names)
     }
 
     /// Returns the members' display names, which are visible within a team.
@@ -74,7 +74,9 @@ enum TeamOperations {
             members: members)
     }
 
-    static func create(_ request: FilesRequest, _ body: Requests.NewTeam) async throws {
+    static func create(_ request: FilesRequest, _ body: Requests.NewTeam) async throws
+        -> NameDocument
+    {
         let name = try RequestValue.user(body.name, "name")
         let title = try RequestValue.label(body.displayName, "display_name") ?? ""
         do {
@@ -88,7 +90,7 @@ enum TeamOperations {
             if refusal.field == "username" { refusal.field = "name" }
             throw refusal
         }
-        await request.respond(.created, NameDocument(name: name.text))
+        return NameDocument(name: name.text)
     }
 
     /// Changes the team's display name, or whether its members may create links.
@@ -100,43 +102,35 @@ enum TeamOperations {
         }
         if let title { try await request.accounts.renameTeam(name, to: title) }
         if let memberLinks { try await request.accounts.allowMemberLinks(memberLinks, in: name) }
-        await request.respond(.noContent)
     }
 
     static func remove(_ request: FilesRequest) async throws {
         let name = try self.name(request)
         let newOwner = try UserOperations.newOwner(request)
         try await request.accounts.removeTeam(name, newOwner: newOwner)
-        await request.respond(.noContent)
     }
 
     /// Adds a member, or changes their role. Members are editors by default.
     static func setMember(_ request: FilesRequest, _ body: Requests.Membership) async throws {
         let (team, user) = (try self.name(request), try request.username(at: 1))
         let role = try body.role.map(RequestValue.role) ?? .editor
-        try await self.set(role, of: user, in: team, request)
+        try await request.accounts.setRole(role, of: user, in: team)
     }
 
     /// Removes a member. Any member may remove themselves.
     static func removeMember(_ request: FilesRequest) async throws {
-        try await self.set(
-            nil, of: try request.username(at: 1), in: try self.name(request), request)
-    }
-
-    private static func set(
-        _ role: DriveRole?, of user: UserName, in team: UserName, _ request: FilesRequest
-    ) async throws {
-        try await request.accounts.setRole(role, of: user, in: team)
-        await request.respond(.noContent)
+        try await request.accounts.setRole(nil, of: request.username(at: 1), in: self.name(request))
     }
 
     /// Creates an additional drive for the team.
-    static func createDrive(_ request: FilesRequest, _ body: Requests.NewDrive) async throws {
+    static func createDrive(_ request: FilesRequest, _ body: Requests.NewDrive) async throws
+        -> NameDocument
+    {
         let team = try self.name(request)
         guard let drive = BucketName(body.name) else {
             throw Refusal.invalid("name", "name must have \(UserName.rule)")
         }
         try await request.accounts.createDrive(drive, of: team, quotaBytes: body.quotaBytes)
-        await request.respond(.created, NameDocument(name: drive.text))
+        return NameDocument(name: drive.text)
     }
 }

@@ -11,7 +11,9 @@ enum UserImportOperations {
     /// How long one request begins new rows. The client repeats it for the rest.
     private static let maxTime: Duration = .seconds(5)
 
-    static func run(_ request: FilesRequest, _ body: Requests.UserImport) async throws {
+    static func run(_ request: FilesRequest, _ body: Requests.UserImport) async throws
+        -> UserImportDocument
+    {
         var file: UserImport
         do { file = try UserImport(csv: body.csv) } catch {
             throw Refusal.invalid("csv", error.description)
@@ -26,6 +28,6 @@ enum UserImportOperations {
                 row: $0.number, username: $0.name, status: "\($0.status)", detail: $0.detail,
                 invitationPath: $0.invitationPath)
         }
-        await request.respond(.ok, UserImportDocument(rows: rows))
+        return UserImportDocument(rows: rows)
     }
 }

@@ -8,7 +8,7 @@ import Primitives
 
 /// The user's own account, and user management for administrators.
 enum UserOperations {
-    static func me(_ request: FilesRequest) async throws {
+    static func me(_ request: FilesRequest) async throws -> AccountDocument {
         let signedIn = try request.caller
         let user = signedIn.user
         var drive: DriveDocument?
@@ -18,13 +18,14 @@ enum UserOperations {
         } catch is DriveRefusal {
             // The session's scope covers only part of the drive.
         }
-        let account = AccountDocument(
+        return AccountDocument(
             user: self.describe(user), needsTwoFactor: signedIn.needsTwoFactor, drive: drive)
-        await request.respond(.ok, account)
     }
 
     /// Changes the user's display name and email address.
-    static func changeMe(_ request: FilesRequest, _ body: Requests.Profile) async throws {
+    static func changeMe(_ request: FilesRequest, _ body: Requests.Profile) async throws
+        -> UserDocument
+    {
         let signedIn = try request.caller
         let changes = try self.changes(body.displayName, email: body.email)
         var user = signedIn.user
@@ -32,12 +33,12 @@ enum UserOperations {
         try await request.accounts.change(name, changes)
         request.users.forget(signedIn.session.token)
         changes.apply(to: &user)
-        await request.respond(.ok, self.describe(user))
+        return self.describe(user)
     }
 
     /// Changes the password, revokes all sessions, and responds with a new one.
     static func changePassword(_ request: FilesRequest, _ body: Requests.PasswordChange)
-        async throws
+        async throws -> NewSessionDocument?
     {
         let user = try request.user
         let password = body.password
@@ -45,37 +46,40 @@ enum UserOperations {
             request, password: body.currentPassword, code: body.code)
         try await request.accounts.setPassword(password, of: user)
         // The two-factor code is now used up, so the client must sign in with the next one.
-        guard body.code == nil else { return await request.respond(.noContent) }
+        guard body.code == nil else {
+            await request.respond(.noContent)
+            return nil
+        }
         let signIn = UserAuthenticator.SignIn(
             name: user.text, password: password, label: request.signedIn?.session.label ?? "",
             address: request.address)
-        try await SessionOperations.respond(signingIn: signIn, request)
+        return try await SessionOperations.signIn(signIn, request)
     }
 
     // MARK: For administrators
 
     /// Lists a page of all users, or the first of those that match `q`.
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> UsersDocument {
         if let text = try RequestValue.label(request.parameter("q"), "q"), !text.isEmpty {
             try RequestValue.refuse(request.parameter("cursor"), "cursor", "with q")
             let limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 100)
             let found = try await request.accounts.users(matching: text, limit: limit)
-            let document = UsersDocument(
+            return UsersDocument(
                 users: found.users.map(self.describe), nextCursor: nil, truncated: found.isTruncated
             )
-            return await request.respond(.ok, document)
         }
         let page = try await RequestedPage<ListedUser, UserName>(request) {
             try await request.accounts.users(after: $0, limit: $1)
         }
         try page.requireWholeOrExpected()
-        let document = UsersDocument(
+        return UsersDocument(
             users: page.items.map(self.describe), nextCursor: page.nextCursor, truncated: false)
-        await request.respond(.ok, document)
     }
 
     /// Creates a user, and an invitation unless the body has a password.
-    static func create(_ request: FilesRequest, _ body: Requests.NewUser) async throws {
+    static func create(_ request: FilesRequest, _ body: Requests.NewUser) async throws
+        -> NewUserDocument
+    {
         var user = Accounts.NewUser(try RequestValue.user(body.username))
         user.isAdministrator = body.administrator == true
         user.quotaBytes = body.quotaBytes
@@ -86,8 +90,7 @@ enum UserOperations {
         try await request.accounts.create(user)
         let invitation =
             user.password == nil ? try await self.invite(user.name, isReset: false, request) : nil
-        await request.respond(
-            .created, NewUserDocument(username: user.name.text, invitation: invitation))
+        return NewUserDocument(username: user.name.text, invitation: invitation)
     }
 
     private static func changes(_ displayName: String?, email: String?) throws -> UserChanges {
@@ -109,7 +112,6 @@ enum UserOperations {
         }
         try await request.accounts.change(name, changes)
         if let quota = body.quotaBytes { try await request.accounts.setQuota(quota, of: name) }
-        await request.respond(.noContent)
     }
 
     static func remove(_ request: FilesRequest) async throws {
@@ -119,7 +121,6 @@ enum UserOperations {
         }
         let newOwner = try self.newOwner(request)
         try await request.accounts.remove(name, newOwner: newOwner)
-        await request.respond(.noContent)
     }
 
     /// Returns the new owner for the drives of a removed user or team, or `nil` to delete them.
@@ -139,9 +140,8 @@ enum UserOperations {
 
     // MARK: Invitations
 
-    static func invite(_ request: FilesRequest) async throws {
-        let invitation = try await self.invite(try request.username(at: 0), isReset: true, request)
-        await request.respond(.created, invitation)
+    static func invite(_ request: FilesRequest) async throws -> InvitationDocument {
+        try await self.invite(try request.username(at: 0), isReset: true, request)
     }
 
     static func invite(_ name: UserName, isReset: Bool, _ request: FilesRequest) async throws
@@ -156,12 +156,13 @@ enum UserOperations {
 
     /// Sets the password of an invited user, and signs them in.
     static func acceptInvitation(_ request: FilesRequest, _ body: Requests.Invitation) async throws
+        -> NewSessionDocument
     {
         let name = try RequestValue.user(body.username)
         let label = SessionOperations.label(body.label, request)
         try await request.accounts.accept(invitation: body.token, of: name, password: body.password)
-        try await SessionOperations.respond(
-            signingIn: UserAuthenticator.SignIn(
+        return try await SessionOperations.signIn(
+            UserAuthenticator.SignIn(
                 name: name.text, password: body.password, label: label,
                 address: request.address),
             request)

@@ -15,7 +15,7 @@ enum WebhookOperations {
     private static let maxTestLookups = 80
     private static let turnedOff = "An administrator has turned webhooks off"
 
-    static func list(_ request: FilesRequest) async throws {
+    static func list(_ request: FilesRequest) async throws -> DocumentList<WebhookDocument> {
         let webhooks = try await request.accounts.webhooks(of: try request.user)
         let folders = try await request.userDrives.locatedItems(of: webhooks.map(\.webhook.item))
         var urls: [WebhookID: String] = [:]
@@ -23,17 +23,17 @@ enum WebhookOperations {
             urls[webhook.id] = try await request.accounts.url(of: webhook)
         }
         let documents = try await self.documents(of: webhooks, folders, urls, request)
-        await request.respond(.ok, DocumentList(documents))
+        return DocumentList(documents)
     }
 
-    static func listAll(_ request: FilesRequest) async throws {
+    static func listAll(_ request: FilesRequest) async throws -> DocumentPage<WebhookDocument> {
         let page = try await RequestedPage<(webhook: Webhook, creator: User), WebhookID>(request) {
             try await request.accounts.allWebhooks(after: $0, limit: $1)
         }
         try page.requireWholeOrExpected()
         // An administrator learns neither the names of folders, nor secrets in the URLs.
         let documents = try await self.documents(of: page.items, [:], [:], request)
-        await request.respond(.ok, DocumentPage(documents, nextCursor: page.nextCursor))
+        return DocumentPage(documents, nextCursor: page.nextCursor)
     }
 
     private static func documents(
@@ -81,7 +81,9 @@ enum WebhookOperations {
             status: delivery.status.map { Int($0) }, detail: detail ?? delivery.problem ?? "")
     }
 
-    static func create(_ request: FilesRequest, _ body: Requests.NewWebhook) async throws {
+    static func create(_ request: FilesRequest, _ body: Requests.NewWebhook) async throws
+        -> NewWebhookDocument
+    {
         let url = body.url
         try RequestValue.check(url, "url", maxBytes: Webhook.maxURLBytes)
         guard HTTPURL(url) != nil else { throw Refusal.invalid("url", "Enter \(HTTPURL.rule)") }
@@ -93,28 +95,24 @@ enum WebhookOperations {
         try await self.requireOn(request)
         let created = try await request.accounts.createWebhook(
             on: DriveItem(folder.number, in: file.drive), url: url, by: try request.subject)
-        await request.respond(
-            .created, NewWebhookDocument(id: "\(created.id)", secret: created.secret))
+        return NewWebhookDocument(id: "\(created.id)", secret: created.secret)
     }
 
     static func delete(_ request: FilesRequest) async throws {
         try await request.accounts.change(try await self.own(request), .delete)
-        await request.respond(.noContent)
     }
 
     static func revoke(_ request: FilesRequest) async throws {
         let webhook = try await request.accounts.webhook(try self.id(request), of: nil)
         try await request.accounts.change(webhook, .delete)
-        await request.respond(.noContent)
     }
 
     static func enable(_ request: FilesRequest) async throws {
         try await request.accounts.change(try await self.own(request), .enable)
-        await request.respond(.noContent)
     }
 
     /// Queues a test message, and responds with the result of its attempt.
-    static func test(_ request: FilesRequest) async throws {
+    static func test(_ request: FilesRequest) async throws -> WebhookDeliveryDocument {
         let webhook = try await self.own(request)
         try await self.requireOn(request)
         let test = try await request.accounts.change(webhook, .test)
@@ -122,7 +120,7 @@ enum WebhookOperations {
             try await request.exchange.loop.sleep(for: Self.testPause)
             let deliveries = try await self.own(request).deliveries
             if let delivery = deliveries.first(where: { $0.message == test }) {
-                return await request.respond(.ok, self.describe(delivery))
+                return self.describe(delivery)
             }
         }
         throw Refusal(
