@@ -316,7 +316,7 @@ let package = Package(
             dependencies: [
                 "APIDocuments", "Backup", "CThumbnail", "Catalog", "ChunkStore", "ClusterClient",
                 "Cryptography", "CurlMail", "DriveAccess", "EdgeNode", "Export", "FileClient",
-                "Formats", "Gateway", "HTTPTransport", "Health", "IORuntime", "Node",
+                "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health", "IORuntime", "Node",
                 "OrderedStorage", "Placement", "Primitives", "RocksStore", "Settings", "Signing",
                 "StoreNode", "SyncAgent", "SyncPlan", "Telemetry",
             ], path: "Sources/Programs/holdfast", plugins: ["RecordCommit"]),
@@ -387,10 +387,10 @@ let package = Package(
         .executableTarget(
             name: "holdfast-fuzz",
             dependencies: [
-                "APITesting", "Backup", "CFuzzing", "CachePolicy", "Catalog", "ChunkProtocol",
-                "ChunkStore", "ClusterClient", "Compression", "Consensus", "Cryptography", "Delta",
-                "FileClient", "Formats", "HTTPSyntax", "HTTPTransport", "Health",
-                "IORuntime", "MetaNode", "NextcloudAPI", "Node", "ObjectAccess", "OpenID",
+                "APIDocuments", "APITesting", "Backup", "CFuzzing", "CachePolicy", "Catalog",
+                "ChunkProtocol", "ChunkStore", "ClusterClient", "Compression", "Consensus",
+                "Cryptography", "Delta", "FileClient", "Formats", "HTTPSyntax", "HTTPTransport",
+                "Health", "IORuntime", "MetaNode", "NextcloudAPI", "Node", "ObjectAccess", "OpenID",
                 "OrderedStorage", "PeerTransport", "Placement", "Primitives", "RequestSamples",
                 "S3API", "Settings",
                 "Signing", "SimulatedRuntime", "Simulation", "StoreNode", "SyncAgent", "SyncPlan",

@@ -78,7 +78,7 @@ enum AccessCommand {
             values["path"] = try await drives.resolve(path).description
             _ = try await Self.checkingUsage { try AccessQuestion { values[$0] } }
             let question = values.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
-            return try await drives.explainAccess(question, about: path)
+            return try await drives.fetch(API.explainAccess(query: question, about: path))
         }
         values["path"] = path.hasBytePrefix("/") ? String(Substring(path.utf8.dropFirst())) : path
         return try await Self.checkingUsage {

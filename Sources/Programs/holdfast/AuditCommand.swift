@@ -36,9 +36,12 @@ enum AuditCommand {
             let drives = try await ClientCommand.drives(options, environment, for: "audit")
             var left = last ?? .max
             var status = ExitStatus.success
+            let log = API.listAudit(
+                query: drive.map { [("drive", $0)] } ?? [],
+                about: drive.map { "audit log of \($0)" } ?? "audit log")
             do {
-                try await drives.audit(of: drive) { actions in
-                    let shown = actions.prefix(left)
+                try await drives.pages(of: log) { page in
+                    let shown = page.entries.prefix(left)
                     left -= shown.count
                     status = ListedRows.write(shown, options, json: Self.line, cells: Self.cells)
                     return status == ExitStatus.success && left > 0

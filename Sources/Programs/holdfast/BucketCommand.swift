@@ -30,26 +30,25 @@ enum BucketCommand {
 
     private static let verbs: [Verb] = [
         Verb("list") { call in
-            let buckets = try await BucketClient(call.drives()).buckets()
+            let buckets = try await Self.buckets(call)
             try call.list(buckets, json: \.self, cells: Self.bucketCells)
         },
         Verb("create", "BUCKET") { call in
-            try await BucketClient(call.drives()).create(call.operands[0])
-            try OutputLine.report("created the private bucket \(call.operands[0])")
+            let name = call.operands[0]
+            try await call.drives().send(API.createBucket(body: .init(name: name), about: name))
+            try OutputLine.report("created the private bucket \(name)")
         }.unless(.alreadyExists) { call in
-            try await BucketClient(call.drives()).buckets().contains { $0.name == call.operands[0] }
+            try await Self.buckets(call).contains { $0.name == call.operands[0] }
         },
         Verb(
             "delete", "BUCKET", help: "delete an empty bucket, and its unfinished uploads",
             run: Self.delete
         ).unless(.alreadyAbsent) { call in
-            try await BucketClient(call.drives()).buckets().allSatisfy {
-                $0.name != call.operands[0]
-            }
+            try await Self.buckets(call).allSatisfy { $0.name != call.operands[0] }
         },
         Verb("public", "BUCKET", help: "let anyone download its objects, but not list them") {
             call in
-            try await BucketClient(call.drives()).setPublic(true, call.operands[0])
+            try await Self.setPublic(true, call)
             try OutputLine.report("anyone can now download the objects in \(call.operands[0])")
         },
         Verb(
@@ -57,7 +56,7 @@ enum BucketCommand {
             help: "block all public access, and delete the policy's statements that allow it"
         ) {
             call in
-            try await BucketClient(call.drives()).setPublic(false, call.operands[0])
+            try await Self.setPublic(false, call)
             try OutputLine.report("\(call.operands[0]) is now private")
         },
         Verb(
@@ -68,22 +67,40 @@ enum BucketCommand {
         Verb("key create", "BUCKET [OPTIONS]", also: KeyCommand.scopeOptions) { call in
             let now = call.environment.wallClock
             let scope = try KeyCommand.scope(in: call.operands[0], call.options, from: now)
-            let key = try await BucketClient(call.drives()).createKey(
+            let wanted = Requests.NewAccessKey(
                 bucket: scope.bucket.text, prefix: scope.prefix, access: scope.access.name,
-                lifetimeSeconds: scope.expires.map { Int($0.seconds - now.seconds) })
+                lifetimeSeconds: scope.expires.map { UInt64(clamping: $0.seconds - now.seconds) })
+            let key = try await call.drives().fetch(
+                API.createAccessKey(body: wanted, about: scope.bucket.text))
             KeyCommand.report((key.id, key.secret), nil)
         },
         Verb("key list") { call in
-            let keys = try await BucketClient(call.drives()).keys()
+            let keys = try await Self.keys(call)
             try call.list(keys, json: \.self, cells: Self.keyCells)
         },
         Verb("key delete", "ID") { call in
-            try await BucketClient(call.drives()).deleteKey(call.operands[0])
-            try OutputLine.report("deleted access key \(call.operands[0])")
+            let id = call.operands[0]
+            try await call.drives().send(API.deleteAccessKey(id, about: "access key \(id)"))
+            try OutputLine.report("deleted access key \(id)")
         }.unless(.alreadyAbsent) { call in
-            try await BucketClient(call.drives()).keys().allSatisfy { $0.id != call.operands[0] }
+            try await Self.keys(call).allSatisfy { $0.id != call.operands[0] }
         },
     ]
+
+    private static func buckets(_ call: Invocation) async throws -> [BucketDocument] {
+        try await call.drives().list(
+            API.listBuckets(about: "list of buckets"), hasLimit: false, \.buckets)
+    }
+
+    private static func keys(_ call: Invocation) async throws -> [AccessKeyDocument] {
+        try await call.drives().fetch(API.listAccessKeys(about: "list of access keys")).elements
+    }
+
+    private static func setPublic(_ isPublic: Bool, _ call: Invocation) async throws {
+        let name = call.operands[0]
+        try await call.drives().send(
+            API.setBucketAccess(name, body: .init(public: isPublic), about: name))
+    }
 
     private static func delete(_ call: Invocation) async throws {
         let name = call.operands[0]
@@ -91,11 +108,14 @@ enum BucketCommand {
         guard BucketName(name) != nil else {
             throw CommandError.usage("invalid bucket name '\(name)'")
         }
-        let drives = try await call.drives()
+        let (client, drives) = try await ClientCommand.signedIn(
+            call.options, call.environment, for: call.command)
         guard try await !drives.names().contains(name) else {
             throw CommandError.usage("\(name) is a drive, not a bucket")
         }
-        guard try await BucketClient(drives).deleteIfEmpty(name) else {
+        do throws {
+            try await client.objects.remove(RemotePath(bucket: name))
+        } catch FileClientError.refused(let refusal, _) where refusal.code == "BucketNotEmpty" {
             throw CommandError.failed(
                 "\(name) is not empty; to delete it permanently with all objects and versions, "
                     + "run holdfast rm -r --versions /\(name)", code: .refused)
@@ -110,7 +130,9 @@ enum BucketCommand {
                 "expected a number of days or never, not '\(call.operands[1])'")
         }
         let prefix = try KeyCommand.prefix(call.options)
-        try await BucketClient(call.drives()).setExpiry(days: days, prefix: prefix, in: name)
+        let rule = Requests.BucketExpiry(
+            days: .some(days.map { UInt64(clamping: $0) }), prefix: prefix)
+        try await call.drives().send(API.setBucketExpiry(name, body: rule, about: name))
         try OutputLine.report(
             days.map { Self.expiry(of: "\(name)/\(prefix)", days: $0) }
                 ?? "removed the expiry of \(name)/\(prefix)*")

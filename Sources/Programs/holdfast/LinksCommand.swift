@@ -1,5 +1,6 @@
 import APIDocuments
 import FileClient
+import HTTPSyntax
 import IORuntime
 import Settings
 
@@ -40,7 +41,7 @@ enum LinksCommand {
             _ = try await Self.revoke(call) { _ in true }
         },
         Verb("rules", help: "show what administrators allow, and how long deleted files stay") {
-            let rules = try await $0.drives().rules()
+            let rules = try await $0.drives().fetch(API.getRules(about: "the rules for links"))
             let rows = [
                 ["public links", rules.allowLinks ? "allowed" : "turned off"],
                 ["password", rules.requirePassword ? "required" : "optional"],
@@ -55,11 +56,16 @@ enum LinksCommand {
         call.options.flag("everyone") || call.options.isGiven("user")
     }
 
+    private static func links(_ call: Invocation) -> EndpointCall<ShareLinksDocument> {
+        let list = Self.isForOthers(call) ? API.listAllLinks : API.listOwnLinks
+        let query = call.options.value("user").map { [("user", $0)] } ?? []
+        return list(query: query, about: "list of links")
+    }
+
     private static func list(_ call: Invocation) async throws {
         var status = ExitStatus.success
-        let (drives, user) = (try await call.drives(), call.options.value("user"))
-        try await drives.links(ofAllUsers: Self.isForOthers(call), only: user) { page in
-            status = ListedRows.write(page, call.options, json: Self.line) {
+        try await call.drives().pages(of: Self.links(call)) { page in
+            status = ListedRows.write(page.links, call.options, json: Self.line) {
                 let cells = ShareLinkCommand.cells($0.link)
                 return [cells[0], $0.drive, $0.item ?? "-"] + cells.dropFirst()
             }
@@ -76,13 +82,16 @@ enum LinksCommand {
     private static func revoke(_ call: Invocation, where matches: (String) -> Bool) async throws
         -> Int
     {
-        let (drives, isAny) = (try await call.drives(), Self.isForOthers(call))
+        let drives = try await call.drives()
+        let revoke = Self.isForOthers(call) ? API.revokeAnyLink : API.revokeOwnLink
         var count = 0
-        try await drives.links(ofAllUsers: isAny, only: call.options.value("user")) {
-            (page) async throws(FileClientError) in
-            for entry in page where matches(entry.link.settings.id) {
-                try await drives.revoke(entry, ofAnyUser: isAny)
-                OutputLine.write("revoked \(entry.link.settings.id)")
+        try await drives.pages(of: Self.links(call)) { (page) async throws(FileClientError) in
+            for entry in page.links where matches(entry.link.settings.id) {
+                let id = entry.link.settings.id
+                // It may be gone already.
+                try await drives.send(
+                    revoke(entry.drive, id, about: "link \(id)"), accepting: [.notFound])
+                OutputLine.write("revoked \(id)")
                 count += 1
             }
             return true

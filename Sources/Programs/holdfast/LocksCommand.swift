@@ -38,11 +38,15 @@ enum LocksCommand {
     private static func run(_ call: Invocation) async throws {
         let (options, drives) = (call.options, try await call.drives())
         var lines: [Line] = []
-        for lock in try await drives.locks(of: drives.file(named: call.operands[0])) {
+        let file = try await drives.file(named: call.operands[0])
+        for lock in try await drives.fetch(API.listLocks(file.id, about: file.path)).elements {
             let path = try await drives.existing(lock.fileID).path
             if options.flag("break") {
+                do throws {
+                    try await drives.send(API.deleteLock(lock.fileID, lock.id, about: path))
+                } catch FileClientError.refused(let refusal, _) where refusal.code == "no-such-lock"
+                {}
                 // Report each at once, because a later one may be refused.
-                try await drives.release(lock, at: path)
                 try OutputLine.report("unlocked \(path) (\(lock.lockedBy))")
             }
             lines.append(

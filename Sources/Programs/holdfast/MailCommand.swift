@@ -1,5 +1,6 @@
 import APIDocuments
 import FileClient
+import Formats
 import IORuntime
 import Settings
 
@@ -30,7 +31,11 @@ enum MailCommand {
                 shares: given.isOn("shares"), files: given.isOn("files"),
                 signIns: given.isOn("sign-ins"), health: given.isOn("health"))
             let drives = try await ClientCommand.drives(options, environment, for: "mail")
-            let found = try await drives.mailPreferences(changing: changes)
+            let subject = "your email preferences"
+            let found = try await drives.fetch(
+                changes.json == [:]
+                    ? API.getMailPreferences(about: subject)
+                    : API.changeMailPreferences(body: changes, about: subject))
             if !found.available { ErrorLine.note("this server isn't set up to send email") }
             let rows = zip(Self.topics, [found.shares, found.files, found.signIns, found.health])
                 .map { [$0, $1 ? "on" : "off"] }

@@ -43,18 +43,32 @@ enum RewindCommand {
         }
         let drives = try await call.drives()
         let folder = try await drives.file(named: call.operands.first ?? ".")
-        let client = RewindClient(folder, drives)
-        guard let time else { return try await Self.listActivity(client) }
-        guard options.flag("yes") else { return try await Self.preview(client, to: time) }
-        let isChanged = try await client.rewind(to: time) {
-            ErrorLine.note("to undo: holdfast rewind \(folder.id) --to \($0) --yes")
+        guard let time else {
+            return Self.show(
+                try await drives.fetch(API.getRewindActivity(folder.id, about: folder.path)))
         }
+        guard options.flag("yes") else {
+            let query = [("to", time), ("limit", "1000")]
+            return Self.show(
+                try await drives.fetch(
+                    API.previewRewind(folder.id, query: query, about: folder.path)))
+        }
+        let job = try await drives.fetch(
+            API.rewind(folder.id, body: .init(to: time), about: folder.path))
+        guard let undoTime = job.undoTo else {
+            throw FileClientError.malformedResponse(subject: folder.path)
+        }
+        let isChanged = job.totalItems > 0
+        if isChanged {
+            ErrorLine.note("to undo: holdfast rewind \(folder.id) --to \(undoTime) --yes")
+        }
+        try await drives.finish(job, about: folder.path)
         let path = TransferText.printable(folder.path)
         OutputLine.write(isChanged ? "rewound \(path) to \(time)" : "nothing to rewind")
     }
 
-    private static func listActivity(_ client: RewindClient) async throws {
-        let rows = try await client.activity().activity.map { burst in
+    private static func show(_ recent: RewindActivityDocument) {
+        let rows = recent.activity.map { burst in
             let first = (ISOTime.nanoseconds(of: burst.firstAt) ?? 0) / 1_000_000
             let actions = burst.actions.map { action -> String in
                 let device = action.device.isEmpty ? "" : " (\(action.device))"
@@ -73,8 +87,7 @@ enum RewindCommand {
         "older_version": "gets an earlier version",
     ]
 
-    private static func preview(_ client: RewindClient, to time: String) async throws {
-        let plan = try await client.preview(to: time)
+    private static func show(_ plan: RewindDocument) {
         let rows = plan.changes.map { change -> [String] in
             let (now, then) = (change.path ?? "", change.pastPath ?? change.path ?? "")
             if let problem = Self.problems[change.action] {

@@ -22,7 +22,13 @@ enum ScanCommand {
 
     private static let verbs: [Verb] = [
         Verb("list", help: "list blocked files that are infected or couldn't be scanned") { call in
-            let findings = try await ScanningClient(call.drives()).findings()
+            let drives = try await call.drives()
+            var findings: [FindingsDocument.Entry] = []
+            for verdict in ["infected", "not_scanned"] {
+                findings += try await drives.list(
+                    API.listFindings(query: [("verdict", verdict)], about: "list of findings"),
+                    \.findings)
+            }
             try call.list(
                 findings, header: ["ID", "FILE", "SIZE", "VERDICT", "DETAIL"], json: \.self
             ) {
@@ -35,11 +41,12 @@ enum ScanCommand {
             }
         },
         Verb("release", "ID", help: "let everyone with access read it; this is audited") { call in
-            try await ScanningClient(call.drives()).releaseFinding(call.operands[0])
-            try OutputLine.report("released \(call.operands[0])")
+            let id = call.operands[0]
+            try await call.drives().send(API.releaseFinding(id, about: "finding \(id)"))
+            try OutputLine.report("released \(id)")
         },
         Verb("again", help: "scan all files again, in the background") { call in
-            try await ScanningClient(call.drives()).scanAgain()
+            try await call.drives().send(API.rescan(about: "virus scanning"))
             try OutputLine.report("all files will be scanned again")
         },
     ]

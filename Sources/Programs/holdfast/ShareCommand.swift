@@ -1,5 +1,6 @@
 import APIDocuments
 import FileClient
+import Formats
 import IORuntime
 import Primitives
 import Settings
@@ -38,7 +39,8 @@ enum ShareCommand {
         Verb("", "PATH [--json]") { call in
             let drives = try await call.drives()
             let file = try await drives.file(named: call.operands[0])
-            try Self.list(Self.rows(of: await drives.accessList(of: file), to: file), call)
+            let access = try await drives.fetch(API.listAccess(file.id, about: file.path))
+            try Self.list(Self.rows(of: access, to: file), call)
         },
         Verb("", "PATH NAME [--role ROLE] [--expires TIME] [--json]") { call in
             // These aren't verbs, because a file may have such a name: `share accept` lists access.
@@ -54,7 +56,8 @@ enum ShareCommand {
             try Self.list(await call.drives().sharedWithMe().map { Self.row(of: $0) }, call)
         },
         Verb("", "--by-me [--json]") { call in
-            try Self.list(await call.drives().sharedByMe().map { Self.row(of: $0) }, call)
+            let grants = API.listSharedByMe(about: "items shared by you")
+            try Self.list(await call.drives().list(grants, \.grants).map { Self.row(of: $0) }, call)
         },
     ]
 
@@ -75,7 +78,8 @@ enum ShareCommand {
             let drives = try await ClientCommand.drives(options, environment, for: "unshare")
             let file = try await drives.file(named: options.operands[0])
             let user = options.operands[1]
-            guard let other = try await drives.unshare(file, from: user).first else {
+            try await drives.send(API.deleteGrant(file.id, user, about: file.path))
+            guard let other = try await Self.grant(of: user, on: file, drives) else {
                 try OutputLine.report(
                     "\(user) has no role of their own on \(file.path); to see who has access: "
                         + "holdfast share \(ClientCommand.operand(file.path, id: file.id))")
@@ -87,13 +91,29 @@ enum ShareCommand {
                     + "\(other.through.path): holdfast unshare \(folder) \(user)")
         })
 
+    /// Returns a grant that a user or team has on a file or folder, or inherits.
+    private static func grant(
+        of user: String, on file: FileDocument, _ drives: DriveClient
+    ) async throws -> GrantDocument? {
+        let grants = API.listGrants(file.id, about: file.path)
+        do throws {
+            return try await drives.list(grants, hasLimit: false, \.elements).first {
+                $0.username == user
+            }
+        } catch FileClientError.refused(let refusal, _) where [403, 404].contains(refusal.status) {
+            // Users who gave up their own role can no longer list the grants.
+            return nil
+        }
+    }
+
     private static func share(with user: String, _ call: Invocation) async throws {
         if call.options.flag("json") { throw CommandError.option("json", requires: "a listing") }
         let role = try Self.role(call.options, default: .viewer)
         let expires = try Self.expiry(call.options, now: call.environment.wallClock)
         let drives = try await call.drives()
         let file = try await drives.file(named: call.operands[0])
-        try await drives.share(file, with: user, as: role, expires: expires)
+        let grant = Requests.Grant(username: user, role: role.rawValue, expiresAt: expires)
+        try await drives.send(API.setGrant(file.id, body: grant, about: file.path))
         // The recipient may not see the folders above the item, so their path differs.
         try OutputLine.report(
             "\(user) now has the \(role) role on \(file.path), and finds it with "
@@ -105,12 +125,12 @@ enum ShareCommand {
     /// Parses `--expires`.
     ///
     /// - Returns: `nil` if the option is absent, and `.some(nil)` for `never`.
-    private static func expiry(_ options: ParsedOptions, now: Timestamp) throws -> Timestamp?? {
+    private static func expiry(_ options: ParsedOptions, now: Timestamp) throws -> String?? {
         guard options.value("expires") != "never" else { return .some(nil) }
         guard let seconds = try options.lifetime(in: Self.expiresSecondsRange, from: now) else {
             return nil
         }
-        return now + .seconds(seconds)
+        return ISOTime.text(now + .seconds(seconds))
     }
 
     /// Parses `--role`, or returns `fallback` if the option is absent.
@@ -136,7 +156,8 @@ enum ShareCommand {
                 (files.isEmpty ? "no share is named" : "several shares are named")
                     + " '\(name)'; holdfast share --with-me lists their IDs")
         }
-        try await drives.answerShare(of: file.id, isAccepted: isAccepted)
+        let answer = Requests.ShareAnswer(state: isAccepted ? "accepted" : "declined")
+        try await drives.send(API.answerShare(file.id, body: answer, about: file.id))
         try OutputLine.report(
             isAccepted
                 ? "accepted '\(file.name)'; your path to it is /\(file.path)"

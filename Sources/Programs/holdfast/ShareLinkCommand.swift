@@ -3,6 +3,7 @@ import Catalog
 import ClusterClient
 import DriveAccess
 import FileClient
+import HTTPSyntax
 import IORuntime
 import Settings
 
@@ -20,8 +21,12 @@ struct ShareLinkCommand {
         Verb("", "PATH --revoke ID") { try await Self($0).revoke() },
     ]
 
+    /// The allowed lifetimes in seconds: up to ten years.
+    private static let secondsRange: ClosedRange<Int64> = 1...(10 * 365 * 86_400)
+    private static let downloadsRange = 1...1_000
+
     private let call: Invocation
-    private let wanted: ShareLinkSettings
+    private let wanted: Requests.ShareLink
     private let drives: DriveClient
     private let file: FileDocument
 
@@ -33,7 +38,7 @@ struct ShareLinkCommand {
                 "\(path) is not in a drive that you can access; links to buckets require an "
                     + "access key (HOLDFAST_KEY)")
         }
-        guard file.isFolder || !wanted.collectsFiles else {
+        guard file.isFolder || wanted.role == nil else {
             throw CommandError.usage(
                 "option '--upload' requires a folder, but \(file.path) is a file")
         }
@@ -41,14 +46,16 @@ struct ShareLinkCommand {
     }
 
     private func create() async throws {
-        let rules = try await self.drives.rules()
+        let rules = try await self.drives.fetch(API.getRules(about: "the rules for links"))
         if rules.allowLinks, rules.requirePassword, self.wanted.password == nil {
             throw CommandError.usage(
                 "an administrator requires a password for links; add --password-file FILE")
         }
-        let url = try await self.drives.link(to: self.file, self.wanted)
+        // A retry after a lost response may leave a second link.
+        let url = try await self.drives.linkURL(
+            from: API.createLink(self.file.id, body: self.wanted, about: self.file.path))
         if let days = rules.maxLifetimeDays,
-            self.wanted.expiresInSeconds ?? .max > Int64(clamping: days) &* 86_400
+            (self.wanted.lifetimeSeconds ?? nil) ?? .max > UInt64(clamping: days) &* 86_400
         {
             ErrorLine.note("the link expires in \(days)d, the most that administrators allow")
         }
@@ -56,29 +63,27 @@ struct ShareLinkCommand {
     }
 
     private func list() async throws {
-        let links = try await self.drives.links(to: self.file)
-        try self.call.list(links, json: { Self.line($0) }, cells: Self.cells)
+        try self.call.list(await self.links(), json: { Self.line($0) }, cells: Self.cells)
     }
 
     private func copy() async throws {
-        let id = self.call.options.value("copy") ?? ""
-        guard let url = try await self.drives.url(ofLink: id, to: self.file) else {
-            throw self.notFound(id)
-        }
-        try await self.deliver(url)
+        let id = try await self.linkID(in: "copy")
+        let reveal = API.revealLink(self.file.id, id, about: self.file.path)
+        try await self.deliver(self.drives.linkURL(from: reveal))
     }
 
     private func change() async throws {
-        let id = self.call.options.value("change") ?? ""
-        guard try await self.drives.change(link: id, to: self.file, self.wanted) else {
-            throw self.notFound(id)
-        }
+        let id = try await self.linkID(in: "change")
+        try await self.drives.send(
+            API.changeLink(self.file.id, id, body: self.wanted, about: self.file.path))
         try OutputLine.report("link updated; the URL is unchanged")
     }
 
     private func revoke() async throws {
-        let id = self.call.options.value("revoke") ?? ""
-        guard try await self.drives.revoke(link: id, to: self.file) else { throw self.notFound(id) }
+        let id = try await self.linkID(in: "revoke")
+        // A retry after a lost response finds the link already gone.
+        try await self.drives.send(
+            API.deleteLink(self.file.id, id, about: self.file.path), accepting: [.notFound])
         try OutputLine.report("link revoked")
     }
 
@@ -88,35 +93,50 @@ struct ShareLinkCommand {
         if let addresses = self.call.options.value("email").map(SettingSources.list) {
             // The URL ends with the link's token, and the link's ID is derived from its hash.
             let id = TokenHash(of: String(url.suffix(BearerToken.textBytes))).id
-            try await self.drives.mail(link: id, to: self.file, addresses: addresses)
+            let mail = Requests.LinkMail(to: StringList(addresses))
+            try await self.drives.send(
+                API.mailLink(self.file.id, id, body: mail, about: self.file.path))
             ErrorLine.note("the link is being emailed to \(addresses.joined(separator: ", "))")
         }
         try ExitStatus.check(status)
     }
 
-    private func notFound(_ id: String) -> CommandError {
+    private func links() async throws -> [ShareLinkDocument] {
+        try await self.drives.fetch(API.listLinks(self.file.id, about: self.file.path)).elements
+    }
+
+    /// Returns the ID in an option, or throws if the item has no such link.
+    private func linkID(in option: String) async throws -> String {
+        let id = self.call.options.value(option) ?? ""
+        if try await self.links().contains(where: { $0.settings.id == id }) { return id }
         let item = ClientCommand.operand(self.file.path, id: self.file.id)
-        return CommandError(
+        throw CommandError(
             "link \(id) not found; see holdfast link \(item) --list", status: ExitStatus.notFound)
     }
 
+    /// Leaves out the settings that have no option, since a null would reset them.
     private static func wanted(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws -> ShareLinkSettings {
-        var wanted = ShareLinkSettings()
+    ) async throws -> Requests.ShareLink {
+        var wanted = Requests.ShareLink()
         let sources = SettingSources(options: options)
-        wanted.expiresInSeconds = try options.lifetime(
-            in: ShareLinkSettings.expiresRange, from: environment.wallClock)
-        wanted.maxDownloads = try sources.number(
-            "downloads", in: ShareLinkSettings.downloadsRange)
-        wanted.publicCacheSeconds =
-            options.value("public-cache") == "off"
-            ? 0 : try sources.seconds("public-cache", in: ShareLinkSettings.expiresRange)
-        wanted.password = try await ClientCommand.firstLine(
+        if let seconds = try options.lifetime(in: Self.secondsRange, from: environment.wallClock) {
+            wanted.lifetimeSeconds = UInt64(seconds)
+        }
+        if let count = try sources.number("downloads", in: Self.downloadsRange) {
+            wanted.maxDownloads = UInt64(count)
+        }
+        if options.value("public-cache") == "off" {
+            wanted.publicCacheSeconds = .some(nil)
+        } else if let seconds = try sources.seconds("public-cache", in: Self.secondsRange) {
+            wanted.publicCacheSeconds = UInt64(seconds)
+        }
+        let password = try await ClientCommand.firstLine(
             ofFile: "password-file", options, environment)
-        wanted.label = options.value("label")
-        wanted.collectsFiles = options.flag("upload")
-        guard !wanted.collectsFiles || wanted.maxDownloads == nil else {
+        wanted.password = password.map(Optional.some)
+        wanted.label = options.value("label").map(Optional.some)
+        wanted.role = options.flag("upload") ? ShareRole.uploader.rawValue : nil
+        guard wanted.role == nil || wanted.maxDownloads == nil else {
             throw CommandError.usage("options '--upload' and '--downloads' cannot be used together")
         }
         return wanted

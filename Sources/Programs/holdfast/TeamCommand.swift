@@ -25,11 +25,12 @@ enum TeamCommand {
 
     private static let verbs: [Verb] = [
         Verb("list") { call in
-            let teams = try await call.drives().teams()
+            let teams = try await call.drives().list(
+                API.listTeams(about: "list of teams"), \.elements)
             try call.list(teams, json: Self.line, cells: Self.cells)
         },
         Verb("members", "TEAM") { call in
-            let members = try await call.drives().team(call.operands[0]).members
+            let members = try await Self.team(call).members
             let line = { (member: TeamDocument.Member) in
                 ["user": member.username, "role": member.role]
             }
@@ -41,26 +42,33 @@ enum TeamCommand {
         ) { call in
             let (team, user) = (call.operands[0], call.operands[1])
             let role = try ShareCommand.role(call.options, default: .editor)
-            try await call.drives().setRole(role, of: user, inTeam: team)
+            try await call.drives().send(
+                API.setMember(
+                    team, user, body: .init(role: role.rawValue),
+                    about: "\(user) in the team \(team)"))
             try OutputLine.report("\(user) now has the \(role) role in \(team)")
         },
         Verb("remove", "TEAM USER", help: "remove a member. Anyone can remove themselves") { call in
             let (team, user) = (call.operands[0], call.operands[1])
-            try await call.drives().removeMember(user, ofTeam: team)
+            try await call.drives().send(
+                API.removeMember(team, user, about: "\(user) in the team \(team)"))
             try OutputLine.report("\(user) is no longer a member of \(team)")
         },
         Verb("create", "TEAM [--quota SIZE]") { call in
             let (team, quota) = (call.operands[0], try UserCommand.quota(call.options))
-            try await call.drives().createTeam(team, quotaBytes: quota)
+            try await call.drives().send(
+                API.createTeam(body: .init(name: team, quotaBytes: quota), about: "team \(team)"))
             try OutputLine.report(
                 "created team \(team) and its drive; add members with holdfast team add \(team) "
                     + "USER")
         }.unless(.alreadyExists) { call in
-            try await call.drives().hasTeam(call.operands[0])
+            try await Self.exists(call)
         },
         Verb("rename", "TEAM DISPLAY-NAME") { call in
-            try await call.drives().renameTeam(call.operands[0], to: call.operands[1])
-            try OutputLine.report("changed the display name of \(call.operands[0])")
+            let (team, name) = (call.operands[0], call.operands[1])
+            try await call.drives().send(
+                API.changeTeam(team, body: .init(displayName: name), about: "team \(team)"))
+            try OutputLine.report("changed the display name of \(team)")
         },
         Verb("links", "TEAM on|off", help: "let editors create links; off suspends their links") {
             call in
@@ -68,32 +76,53 @@ enum TeamCommand {
             guard let isOn = ["on": true, "off": false][call.operands[1]] else {
                 throw CommandError.usage("expected on or off, not '\(call.operands[1])'")
             }
-            try await call.drives().allowMemberLinks(isOn, inTeam: team)
+            try await call.drives().send(
+                API.changeTeam(team, body: .init(memberLinks: isOn), about: "team \(team)"))
             try OutputLine.report(
                 "\(isOn ? "editors and" : "only") managers of \(team) can create links")
         },
         Verb("drive", "TEAM NAME [--quota SIZE]", help: "create an additional drive for the team") {
             call in
             let (team, name) = (call.operands[0], call.operands[1])
-            let quota = try UserCommand.quota(call.options)
-            try await call.drives().createDrive(name, ofTeam: team, quotaBytes: quota)
+            let drive = Requests.NewDrive(
+                name: name, quotaBytes: try UserCommand.quota(call.options))
+            try await call.drives().send(API.createDrive(team, body: drive, about: "drive \(name)"))
             try OutputLine.report("created drive \(name) for team \(team)")
         }.unless(.alreadyExists) { call in
-            let drives = try await call.drives().drives(ofTeam: call.operands[0])
-            return drives.contains { $0.name == call.operands[1] }
+            let team = call.operands[0]
+            let drives = API.listDrives(query: [("owner", team)], about: "drives of \(team)")
+            return try await call.drives().list(drives, \.elements).map(\.name).contains(
+                call.operands[1])
         },
         Verb(
             "delete", "TEAM --transfer-to NAME|nobody [--yes]",
             help: "delete the team permanently; its drives go to NAME, or are deleted"
         ) { call in
             let (team, newOwner) = (call.operands[0], try UserCommand.newOwner(call))
-            try await call.drives().removeTeam(team, newOwner: newOwner)
+            try await call.drives().send(
+                API.deleteTeam(
+                    team, query: [("new_owner", newOwner ?? "nobody")], about: "team \(team)"))
             let drives = newOwner.map { "transferred its drives to \($0)" } ?? "its drives"
             try OutputLine.report("deleted team \(team) and \(drives)")
         }.unless(.alreadyAbsent) { call in
-            try await !call.drives().hasTeam(call.operands[0])
+            try await !Self.exists(call)
         },
     ]
+
+    private static func team(_ call: Invocation) async throws -> TeamDocument {
+        try await call.drives().fetch(
+            API.getTeam(call.operands[0], about: "team \(call.operands[0])"))
+    }
+
+    /// Returns whether `team list` would show the team.
+    private static func exists(_ call: Invocation) async throws -> Bool {
+        do { _ = try await Self.team(call) } catch FileClientError.refused(let refusal, _)
+            where refusal.code == "no-such-team"
+        {
+            return false
+        }
+        return true
+    }
 
     // MARK: - Lists
 

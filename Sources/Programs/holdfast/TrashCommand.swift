@@ -1,5 +1,6 @@
 import APIDocuments
 import FileClient
+import HTTPSyntax
 import IORuntime
 import Settings
 
@@ -43,7 +44,7 @@ enum TrashCommand {
             call in
             let drives = try await call.drives()
             try Self.confirm("everything in your own drive's trash", call.options)
-            try await drives.emptyTrash()
+            try await drives.send(API.emptyTrash(about: "trash"))
             OutputLine.write("emptied your own drive's trash")
         },
     ]
@@ -94,7 +95,8 @@ enum TrashCommand {
         let drives = try await call.drives()
         let file = try await drives.deleted(drives.resolve(call.operands[0]).description)
         try Self.confirm("\(file.path) (\(TransferText.size(file.sizeBytes)))", call.options)
-        try await drives.purge(file)
+        // A retry after a lost response finds the item already gone.
+        try await drives.send(API.purgeFile(file.id, about: file.path), accepting: [.notFound])
         OutputLine.write("deleted \(TransferText.printable(file.path)) permanently")
     }
 

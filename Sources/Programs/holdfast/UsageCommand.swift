@@ -2,6 +2,7 @@ import APIDocuments
 import FileClient
 import Formats
 import IORuntime
+import Primitives
 import Settings
 
 /// `holdfast usage`: prints the reports of a drive, or of the cluster.
@@ -40,17 +41,8 @@ enum UsageCommand {
                 try sources.number("limit", in: 1...UsageCommand.maxRows)
                 ?? (options.flag("json") ? Int.max : UsageCommand.defaultRows)
             let drives = try await ClientCommand.drives(options, environment, for: "usage")
-            let client = try await UsageCommand.client(report, days: days, options, drives)
-            if options.flag("csv") { return ExitStatus.writing(try await client.csv()) }
-            let rows = try await UsageCommand.rows(report, limit: limit, options, client)
-            if options.flag("json") {
-                return ExitStatus.writing(rows.map { JSONLine.verbatim($0) }.joined())
-            }
-            if rows.isEmpty { ErrorLine.note("nothing to show") }
             return ExitStatus.writing(
-                report == .summary
-                    ? rows.map(UsageCommand.summary).joined()
-                    : UsageCommand.table(rows, report.columns))
+                try await UsageCommand.text(of: report, days: days, limit: limit, options, drives))
         })
 
     private static let defaultRows = 20
@@ -80,56 +72,62 @@ enum UsageCommand {
         return report
     }
 
-    private static func client(
-        _ report: UsageTable, days: Int, _ options: ParsedOptions, _ drives: DriveClient
-    ) async throws -> UsageClient {
+    /// Requests a report, and returns what to print.
+    private static func text(
+        of report: UsageTable, days: Int, limit: Int, _ options: ParsedOptions,
+        _ drives: DriveClient
+    ) async throws -> String {
+        let (isCluster, isCSV) = (options.flag("cluster"), options.flag("csv"))
         var name = options.operands.first
-        var path = ["cluster", "usage"]
-        var query: [(String, String)] = []
-        if !options.flag("cluster") {
-            if name == nil { name = try await drives.account().drive?.name }
-            guard let drive = name else { throw CommandError.usage("missing DRIVE") }
-            path = ["drives", drive, "usage"]
-        } else if let name {
-            query.append(("account", name))
+        if !isCluster, name == nil {
+            name = try await drives.fetch(API.getAccount(about: "your account")).drive?.name
+            guard name != nil else { throw CommandError.usage("missing DRIVE") }
         }
-        switch report {
-        case .summary, .days: query.append(("days", "\(days)"))
-        case .types: query.append(("table", "types"))
-        case .links: path.append("links")
-        case .files, .folders, .versions:
-            path.append("largest")
-            query.append(("kind", report.rawValue))
-        case .users, .teams:
-            path.append("accounts")
-            query.append(("kind", report.rawValue))
-        }
-        return UsageClient(drives, path: path, query: query, about: name ?? "the cluster's usage")
-    }
-
-    /// Returns the rows of a report. The summary has one, which is the whole document.
-    private static func rows(
-        _ report: UsageTable, limit: Int, _ options: ParsedOptions, _ client: UsageClient
-    ) async throws -> [JSONValue] {
-        switch report {
-        case .files, .folders, .versions:
-            return try await client.rows("items", of: LargestItemsDocument.self, limit: limit)
-        case .links:
-            return try await client.rows("links", of: LinkUsageDocument.self, limit: limit)
-        case .users, .teams:
-            return try await client.rows("accounts", of: AccountUsageDocument.self, limit: limit)
-        case .summary, .days, .types:
-            let document: JSONValue
-            if options.flag("cluster") {
-                document = try await client.document(ClusterUsageDocument.self).json
-            } else {
-                document = try await client.document(DriveUsageDocument.self).json
-            }
+        let subject = name ?? "the cluster's usage"
+        var query = isCSV ? [("format", "csv")] : []
+        func whole(_ call: EndpointCall<some APIDocument>) async throws -> String {
+            if isCSV { return String(repairing: try await drives.send(call).body) }
+            let document = try await drives.fetch(call).json
             if case .bool(false)? = document["complete"] {
                 ErrorLine.note("older files are still being counted, so some numbers are too low")
             }
-            return report == .summary ? [document] : Self.list(report.rawValue, of: document)
+            // The summary has one row, which is the whole document.
+            let rows = report == .summary ? [document] : Self.list(report.rawValue, of: document)
+            return Self.text(of: rows, report, options)
         }
+        func paged(_ list: String, _ call: EndpointCall<some PagedDocument>) async throws -> String
+        {
+            if isCSV { return try await whole(call) }
+            let rows = try await drives.list(call, maxCount: limit) { Self.list(list, of: $0.json) }
+            return Self.text(of: rows, report, options)
+        }
+        switch report {
+        case .summary, .days, .types:
+            query.append(report == .types ? ("table", "types") : ("days", "\(days)"))
+            guard isCluster else {
+                return try await whole(API.getDriveUsage(subject, query: query, about: subject))
+            }
+            if let name { query.append(("account", name)) }
+            return try await whole(API.getClusterUsage(query: query, about: subject))
+        case .links:
+            return try await paged(
+                "links", API.listLinkUsage(subject, query: query, about: subject))
+        case .files, .folders, .versions:
+            query.append(("kind", report.rawValue))
+            return try await paged("items", API.listLargest(subject, query: query, about: subject))
+        case .users, .teams:
+            query.append(("kind", report.rawValue))
+            return try await paged("accounts", API.listAccountUsage(query: query, about: subject))
+        }
+    }
+
+    private static func text(of rows: [JSONValue], _ report: UsageTable, _ options: ParsedOptions)
+        -> String
+    {
+        if options.flag("json") { return rows.map { JSONLine.verbatim($0) }.joined() }
+        if rows.isEmpty { ErrorLine.note("nothing to show") }
+        return report == .summary
+            ? rows.map(Self.summary).joined() : Self.table(rows, report.columns)
     }
 
     private static func list(_ name: String, of document: JSONValue) -> [JSONValue] {

@@ -21,7 +21,7 @@ enum WhoAmICommand {
         run: { options, environment in
             let (client, drives) = try await ClientCommand.signedIn(
                 options, environment, for: "whoami")
-            let account = try await drives.account()
+            let account = try await drives.fetch(API.getAccount(about: "your account"))
             let (user, drive) = (account.user, account.drive)
             let usedBytes = drive.map { $0.fileBytes &+ $0.uploadBytes &+ $0.bucketBytes } ?? 0
             let quota = drive?.quotaBytes.map { " of \(TransferText.size($0))" } ?? ""

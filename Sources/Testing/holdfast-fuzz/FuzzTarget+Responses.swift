@@ -1,3 +1,4 @@
+import APIDocuments
 import FileClient
 import IORuntime
 import Primitives
@@ -53,7 +54,8 @@ extension FuzzTarget {
         """
     private static let grants = """
         {"grants":[{"username":"ada","display_name":null,"role":"editor","granted_by":"ada",\
-        "granted_at":"t","expires_at":null,"through":\(Self.file)}],"links":[]}
+        "granted_at":"t","expires_at":null,"through":\(Self.file)}],"links":[],\
+        "next_cursor":null}
         """
     private static let audit = """
         {"entries":[{"time":"t","action":"a","username":"u","name":"n","description":"d","count":2,\
@@ -106,14 +108,20 @@ extension FuzzTarget {
         ScriptedEdge.target("sign-in", #"{"token":"t","id":"s","user":{"username":"ada"}}"#) {
             try await SignIn($0.client).session(for: "ada", password: "p", label: "l")
         },
-        ScriptedEdge.target("account", Self.account) { try await $0.drives.account() },
-        ScriptedEdge.target("teams", Self.teams) { try await $0.drives.teams() },
+        ScriptedEdge.target("account", Self.account) {
+            try await $0.drives.fetch(API.getAccount(about: "a"))
+        },
+        ScriptedEdge.target("teams", Self.teams) {
+            try await $0.drives.list(API.listTeams(about: "t"), \.elements)
+        },
         ScriptedEdge.target("shares", Self.drives, Self.shares) {
             try await $0.drives.sharedItems()
         },
-        ScriptedEdge.target("grants", Self.grants) { try await $0.drives.sharedByMe() },
+        ScriptedEdge.target("grants", Self.grants) {
+            try await $0.drives.list(API.listSharedByMe(about: "g"), \.grants)
+        },
         ScriptedEdge.target("audit", Self.audit) {
-            try await $0.drives.audit(of: nil) { _ in true }
+            try await $0.drives.list(API.listAudit(about: "a"), \.entries)
         },
         ScriptedEdge.target("signed-url", #"{"path":"/f/d/a","expires":\#(Self.time)}"#) {
             try await $0.client.signedURLs.create(SignedURLOptions(Self.path, expiresInSeconds: 1))
@@ -147,11 +155,15 @@ extension FuzzTarget {
         ScriptedEdge.target(
             "locks", Self.file,
             #"{"locks":[{"id":"k","file_id":"d:2","locked_by":"ada","expires_at":"t"}]}"#
-        ) { try await $0.drives.locks(of: $0.drives.existing("d/a")) },
+        ) { try await $0.drives.fetch(API.listLocks($0.drives.existing("d/a").id, about: "a")) },
         ScriptedEdge.target(
             "links", Self.file, Self.linkList,
             #"{"id":"k","url":"u","path":"/s/k"}"#
-        ) { try await $0.drives.url(ofLink: "k", to: $0.drives.existing("d/a")) },
+        ) {
+            let id = try await $0.drives.existing("d/a").id
+            _ = try await $0.drives.fetch(API.listLinks(id, about: "a"))
+            return try await $0.drives.linkURL(from: API.revealLink(id, "k", about: "a"))
+        },
         ScriptedEdge.target(
             "rewind", Self.folder,
             #"{"earliest":"t","activity":[{"last_at":"t","first_at":"t","changes":2,"actions":["#
@@ -159,10 +171,11 @@ extension FuzzTarget {
             Self.rewind,
             "202 " + Self.job, Self.job.replacing("running", with: "finished")
         ) {
-            let rewind = RewindClient(try await $0.drives.existing("d"), $0.drives)
-            _ = try await rewind.activity()
-            _ = try await rewind.preview(to: "t")
-            return try await rewind.rewind(to: "t") { _ in }
+            let id = try await $0.drives.existing("d").id
+            _ = try await $0.drives.fetch(API.getRewindActivity(id, about: "d"))
+            _ = try await $0.drives.fetch(API.previewRewind(id, about: "d"))
+            let job = try await $0.drives.fetch(API.rewind(id, body: .init(to: "t"), about: "d"))
+            return try await $0.drives.finish(job, about: "d")
         },
         // The first request is for the folder's ignore file.
         ScriptedEdge.target("get", "404 " + Self.problem, Self.folder, Self.page, Self.fetched) {

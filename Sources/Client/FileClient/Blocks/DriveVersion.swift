@@ -64,10 +64,9 @@ struct DriveVersion: Sendable {
         from block: Int, _ query: [(String, String)] = []
     ) async throws(FileClientError) -> EdgeResponse {
         let offset = UInt64(block) * BlockHashes.blockBytes
+        let query = [("version_id", self.version), ("offset", "\(offset)")] + query
         return try await self.client.objects.drives.send(
-            .get, ["files", self.file, "sums"],
-            query: [("version_id", self.version), ("offset", "\(offset)")] + query,
-            about: self.subject)
+            API.getSums(self.file, query: query, about: self.subject))
     }
 
     /// Streams byte ranges of a version, and resumes after a broken connection.

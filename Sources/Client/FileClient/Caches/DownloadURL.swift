@@ -28,7 +28,7 @@ struct DownloadURL: Sendable {
         _ versions: [DriveVersion], retries: Bool
     ) async throws(FileClientError) -> [Result<DownloadURL, EdgeRefusal>] {
         let first = versions[0]
-        var request = EdgeRequest(.post, filesAPI: ["download-urls"], subject: first.subject)
+        var request = API.createDownloadURLs.request(about: first.subject)
         request.headers = [("content-type", "application/json")]
         request.acceptsCompression = true
         request.triesEachEdgeOnce = !retries
@@ -47,7 +47,7 @@ struct DownloadURL: Sendable {
             restoreGeneration: first.restoreGeneration,
             files: versions.map { .init(id: $0.file, versionID: $0.version) })
         let response = try await first.client.edges.fetch(request, body: document.json.bytes)
-        let files = try response.decode(DownloadURLsDocument.self).files
+        let files = try response.document(of: API.createDownloadURLs).files
         guard files.count == versions.count else {
             throw .malformedResponse(subject: first.subject)
         }

@@ -26,7 +26,7 @@ struct BatchRequest: Sendable {
         restoreGeneration: String? = nil, about subject: String, through edges: EdgeClient
     ) async throws(FileClientError) -> [Result<FileDocument?, EdgeRefusal>] {
         guard !self.changes.isEmpty else { return [] }
-        var request = EdgeRequest(.post, filesAPI: ["batch"], subject: subject)
+        var request = API.batch.request(about: subject)
         request.headers = [("content-type", "application/octet-stream")]
         request.compressesBody = true
         request.acceptsCompression = true
@@ -38,7 +38,7 @@ struct BatchRequest: Sendable {
             body.reserveCapacity(changes.reduce(body.count) { $0 + $1.content.count })
             for change in changes { body += change.content }
             let response = try await edges.fetch(request, body: body)
-            let results = try response.decode(BatchDocument.self).results
+            let results = try response.document(of: API.batch).results
             guard results.count == changes.count else {
                 throw .malformedResponse(subject: subject)
             }

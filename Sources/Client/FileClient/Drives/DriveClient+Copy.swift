@@ -11,22 +11,19 @@ extension DriveClient {
         let words = path.splitBytes(separator: "/")
         // The first component is the drive or a folder ID, which is never created here.
         guard words.count > 1 else { return }
-        _ = try await self.send(
-            .post, ["folders"],
-            Requests.NewFolder(path: words.joined(separator: "/"), parents: true),
-            about: path, accepting: [.conflict])
+        let folder = Requests.NewFolder(path: words.joined(separator: "/"), parents: true)
+        try await self.send(API.createFolder(body: folder, about: path), accepting: [.conflict])
     }
 
     /// Copies a file, or a folder recursively. A file at the target path is replaced.
     package func copy(_ file: FileDocument, to path: String) async throws(FileClientError) {
         if file.isFolder || DrivePath(path).drive != DrivePath(file.id).drive,
-            try await self.runJob(.post, ["files", file.id, "copy"], on: file, to: path)
+            try await self.runJob(API.copyFile, on: file, to: path)
         {
             return
         }
-        _ = try await self.send(
-            .post, ["files", file.id, "copy"],
-            Requests.MoveOrCopy(path: path, parents: true, replace: true), about: file.path)
+        let target = Requests.MoveOrCopy(path: path, parents: true, replace: true)
+        try await self.send(API.copyFile(file.id, body: target, about: file.path))
     }
 
     /// Moves or renames a file or folder. A file at the target path gets a new version.
@@ -35,40 +32,39 @@ extension DriveClient {
     /// the item and then moves the original to the trash.
     package func move(_ file: FileDocument, to path: String) async throws(FileClientError) {
         if DrivePath(path).drive != DrivePath(file.id).drive,
-            try await self.runJob(.patch, ["files", file.id], on: file, to: path)
+            try await self.runJob(API.moveFile, on: file, to: path)
         {
             return
         }
-        _ = try await self.send(
-            .patch, ["files", file.id],
-            Requests.MoveOrCopy(path: path, parents: true, replace: !file.isFolder),
-            about: file.path)
+        let target = Requests.MoveOrCopy(path: path, parents: true, replace: !file.isFolder)
+        try await self.send(API.moveFile(file.id, body: target, about: file.path))
     }
 
     /// Copies or moves an item asynchronously (RFC 7240), and waits for that. Returns `false` if a
     /// file would be replaced, which only a synchronous request can do.
     private func runJob(
-        _ method: HTTPSyntax.Method, _ endpoint: [String], on file: FileDocument, to path: String
+        _ endpoint: Endpoint<Requests.MoveOrCopy, FileDocument>, on file: FileDocument,
+        to path: String
     ) async throws(FileClientError) -> Bool {
         try await self.createFolder(DrivePath(path).parent)
+        var call = endpoint(file.id, body: .init(path: path), about: file.path)
+        call.request.headers.append(("prefer", "respond-async"))
         do throws(FileClientError) {
-            let response = try await self.send(
-                method, endpoint, Requests.MoveOrCopy(path: path), about: file.path,
-                headers: [("prefer", "respond-async")])
-            try await self.finish(response, about: file.path)
+            let response = try await self.send(call)
+            if response.head.status == .accepted {
+                try await self.finish(response.document(of: API.getJob), about: file.path)
+            }
             return true
         } catch .refused(let refusal, _) where refusal.code == "name-taken" && !file.isFolder {
             return false
         }
     }
 
-    /// Polls until the job has finished, if the response started one.
-    func finish(
-        _ response: EdgeResponse, about subject: String
-    ) async throws(FileClientError) {
-        guard response.head.status == .accepted else { return }
-        var job = try response.decode(JobDocument.self)
-        var pauses = Self.pollPauses
+    /// Polls until a job has finished.
+    ///
+    /// - Throws: `.refused` if it fails.
+    package func finish(_ job: JobDocument, about subject: String) async throws(FileClientError) {
+        var (job, pauses) = (job, Self.pollPauses)
         while job.status != "finished" {
             guard job.status == "running" else {
                 let detail = job.detail ?? "the job did not finish"
@@ -78,7 +74,7 @@ extension DriveClient {
                     subject: subject)
             }
             try await self.edges.pause(pauses.next())
-            job = try await self.get(["jobs", job.id], about: subject)
+            job = try await self.fetch(API.getJob(job.id, about: subject))
         }
     }
 }

@@ -1,5 +1,4 @@
 import APIDocuments
-import HTTPSyntax
 import Primitives
 
 extension DriveClient {
@@ -19,11 +18,10 @@ extension DriveClient {
         let query = [("limit", "\(limit)"), ("fields", fields)] + place
         let (files, next): ([FileDocument]?, String?)
         if isDeep {
-            let page: TreeDocument = try await self.get(["tree", id], query, about: subject)
+            let page = try await self.fetch(API.listTree(id, query: query, about: subject))
             (files, next) = (page.files, page.nextCursor)
         } else {
-            let page: ChildrenDocument = try await self.get(
-                ["files", id, "children"], query, about: subject)
+            let page = try await self.fetch(API.listChildren(id, query: query, about: subject))
             (files, next) = (page.files, page.nextCursor)
         }
         // An empty cursor would start the listing over.
@@ -38,21 +36,6 @@ extension DriveClient {
         do throws(FileClientError) {
             return try await self.find(path.description)
         } catch .refused(let refusal, _) where refusal.isMissingFile { return nil }
-    }
-
-    /// Lists a drive's audit log for the last 90 days, newest first. Passes each page to `show`,
-    /// and stops if that returns `false`.
-    ///
-    /// - Parameter drive: The drive's name, or `nil` for the user's own.
-    package func audit(
-        of drive: String?, show: ([AuditDocument.Entry]) async throws(FileClientError) -> Bool
-    ) async throws(FileClientError) {
-        let subject = "audit log" + (drive.map { " of \($0)" } ?? "")
-        var query: [(String, String)] = []
-        if let drive { query.append(("drive", drive)) }
-        try await self.pages(of: ["audit"], query, about: subject) {
-            (page: AuditDocument) async throws(FileClientError) in try await show(page.entries)
-        }
     }
 }
 

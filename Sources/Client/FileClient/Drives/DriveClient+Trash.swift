@@ -22,10 +22,9 @@ extension DriveClient {
         of drive: String?, show: ([FileDocument]) async throws(FileClientError) -> Bool
     ) async throws(FileClientError) {
         let subject = "trash" + (drive.map { " of \($0)" } ?? "")
-        var query: [(String, String)] = []
-        if let drive { query.append(("drive", drive)) }
-        try await self.pages(of: ["trash"], query, about: subject) {
-            (page: TrashDocument) async throws(FileClientError) in try await show(page.files)
+        let query = drive.map { [("drive", $0)] } ?? []
+        try await self.pages(of: API.listTrash(query: query, about: subject)) {
+            (page) async throws(FileClientError) in try await show(page.files)
         }
     }
 
@@ -79,22 +78,18 @@ extension DriveClient {
         let path = (folder + [restored.name[...]]).joined(separator: "/")
         guard !folder.isEmpty, restored.path != path else { return restored }
         // The API doesn't recreate parent folders that were also deleted.
+        let target = Requests.MoveOrCopy(path: path, parents: true)
         do throws(FileClientError) {
-            let response = try await self.send(
-                .patch, ["files", file.id], Requests.MoveOrCopy(path: path, parents: true),
-                about: file.path)
-            return try response.decode()
+            return try await self.fetch(API.moveFile(file.id, body: target, about: file.path))
         } catch .refused { return restored }
     }
 
     private func putBack(
         _ file: FileDocument, name: String?
     ) async throws(FileClientError) -> FileDocument {
-        let response: EdgeResponse
+        let call = API.restoreFile(file.id, body: .init(name: name), about: file.path)
         do throws(FileClientError) {
-            response = try await self.send(
-                .post, ["trash", file.id, "restore"], Requests.Restore(name: name),
-                about: file.path)
+            return try await self.fetch(call)
         } catch .refused(let refusal, let subject) where refusal.code == "name-taken" {
             let message = "this name is in use; add --name NAME to restore it under another name"
             throw .refused(
@@ -102,27 +97,13 @@ extension DriveClient {
                 subject: subject)
         } catch .refused(let refusal, _) where refusal.code == "not-deleted" {
             // An earlier attempt restored it, but its response was lost.
-            response = try await self.send(.get, ["files", file.id], about: file.path)
+            return try await self.fetch(API.getFile(file.id, about: file.path))
         }
-        return try response.decode()
     }
 
     /// Moves a file or folder to the trash.
     package func delete(_ file: FileDocument) async throws(FileClientError) {
         // A retry after a lost response finds the item already gone.
-        _ = try await self.send(
-            .delete, ["files", file.id], about: file.path, accepting: [.notFound])
-    }
-
-    /// Permanently deletes everything in the trash of the user's drive.
-    package func emptyTrash() async throws(FileClientError) {
-        _ = try await self.send(.delete, ["trash"], about: "trash")
-    }
-
-    /// Permanently deletes an item from the trash.
-    package func purge(_ file: FileDocument) async throws(FileClientError) {
-        // A retry after a lost response finds the item already gone.
-        _ = try await self.send(
-            .delete, ["trash", file.id], about: file.path, accepting: [.notFound])
+        try await self.send(API.deleteFile(file.id, about: file.path), accepting: [.notFound])
     }
 }

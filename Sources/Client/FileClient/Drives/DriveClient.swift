@@ -3,31 +3,50 @@ import Formats
 import HTTPSyntax
 import Primitives
 
-/// A client for the files API, acting as the signed-in user.
+/// A client for the files API, acting as the signed-in user. `send`, `fetch` and `list` call any
+/// endpoint of `API`. Only what takes more than one call, or has several callers, gets a method.
 ///
 /// Requests are retried after a lost response, and every method allows for that. Besides the errors
 /// of `FileClient`, methods throw `.sessionExpired` if the session is no longer valid.
 package struct DriveClient: Sendable {
     let edges: EdgeClient
 
-    /// Sends a request, prompting for the password if the edge requires reauthentication.
+    /// Sends a call, prompting for the password if the edge requires reauthentication.
     ///
-    /// - Parameters:
-    ///   - path: The path components after `/v1/`.
-    ///   - subject: What error messages should name.
-    ///   - accepted: Error statuses to return as responses instead of throwing.
+    /// - Parameter accepted: Error statuses to return as responses instead of throwing.
+    @discardableResult package func send<Response>(
+        _ call: EndpointCall<Response>, accepting accepted: [Status] = []
+    ) async throws(FileClientError) -> EdgeResponse {
+        var request = call.request
+        request.acceptedRefusals = accepted
+        request.acceptsCompression = true
+        return try await self.fetchConfirming(request, body: call.body)
+    }
+
+    /// Sends a call, and returns its response.
+    package func fetch<Response: JSONConvertible>(
+        _ call: EndpointCall<Response>
+    ) async throws(FileClientError) -> Response {
+        try await self.send(call).decode()
+    }
+
+    /// Sends a request to the path with these components after `/v1/`.
     func send(
         _ method: HTTPSyntax.Method, _ path: [String], query: [(String, String)] = [],
         _ document: (any RequestDocument)? = nil, about subject: String,
-        accepting accepted: [Status] = [],
-        headers: [(name: String, value: String)] = []
+        accepting accepted: [Status] = []
     ) async throws(FileClientError) -> EdgeResponse {
         var request = EdgeRequest(method, filesAPI: path, query: query, subject: subject)
-        request.acceptedRefusals = accepted
-        request.headers = headers
-        request.acceptsCompression = true
-        if document != nil { request.headers.append(("content-type", "application/json")) }
-        return try await self.fetchConfirming(request, body: document?.json.bytes ?? [])
+        if document != nil { request.headers = [("content-type", "application/json")] }
+        let call = EndpointCall<Void>(request: request, body: document?.json.bytes ?? [])
+        return try await self.send(call, accepting: accepted)
+    }
+
+    /// Requests the document at the path with these components after `/v1/`.
+    func get<Document: JSONConvertible>(
+        _ path: [String], _ query: [(String, String)] = [], about subject: String
+    ) async throws(FileClientError) -> Document {
+        try await self.send(.get, path, query: query, about: subject).decode()
     }
 
     /// Sends a request of any API, and repeats it if the password had to be confirmed.
@@ -46,12 +65,10 @@ package struct DriveClient: Sendable {
 
     /// Confirms the password for the session, and asks for a two-factor code if the user has one.
     private func reauthenticate(password: String, code: String?) async throws(FileClientError) {
-        var request = EdgeRequest(
-            .post, filesAPI: ["me", "reauthenticate"], subject: "confirming your password")
-        request.headers = [("content-type", "application/json")]
-        request.hasPassword = true
-        let document = Requests.Reauthentication(password: password, code: code).json
-        do { _ = try await self.edges.fetch(request, body: document.bytes) } catch {
+        var call = API.reauthenticate(
+            body: .init(password: password, code: code), about: "confirming your password")
+        call.request.hasPassword = true
+        do { _ = try await self.edges.fetch(call.request, body: call.body) } catch {
             guard code == nil, SignIn.asksForCode(error),
                 let typed = await self.edges.options.askForSecret("code: ")
             else { throw error }
@@ -62,79 +79,51 @@ package struct DriveClient: Sendable {
     private static let pageEntries = 1_000
 
     /// Fetches the pages of a list in order, until `take` returns `false`.
-    func pages<Page: PagedDocument>(
-        of path: [String], _ query: [(String, String)], hasLimit: Bool = true,
-        about subject: String, take: (Page) async throws(FileClientError) -> Bool
+    ///
+    /// - Parameter hasLimit: Whether the endpoint has the parameter `limit`.
+    package func pages<Page: PagedDocument>(
+        of call: EndpointCall<Page>, hasLimit: Bool = true,
+        take: (Page) async throws(FileClientError) -> Bool
     ) async throws(FileClientError) {
-        let limit = hasLimit ? [("limit", "\(Self.pageEntries)")] : []
         var cursor: String?
         repeat {
-            let place = cursor.map { [("cursor", $0)] } ?? []
-            let page: Page = try await self.get(path, query + limit + place, about: subject)
+            var call = call
+            if hasLimit { call.request.query.append(("limit", "\(Self.pageEntries)")) }
+            if let cursor { call.request.query.append(("cursor", cursor)) }
+            let page = try await self.fetch(call)
             guard try await take(page) else { return }
-            let next = page.nextCursor
-            guard next == nil || next != cursor else { throw .malformedResponse(subject: subject) }
-            cursor = next
+            guard page.nextCursor == nil || page.nextCursor != cursor else {
+                throw .malformedResponse(subject: call.request.subject)
+            }
+            cursor = page.nextCursor
         } while cursor != nil
     }
 
-    /// Requests all pages of a list.
-    func pagedList<Element: ListedDocument>(
-        _ path: [String], hasLimit: Bool = true, about subject: String
-    ) async throws(FileClientError) -> [Element] {
-        var elements: [Element] = []
-        try await self.pages(of: path, [], hasLimit: hasLimit, about: subject) {
-            (page: DocumentPage<Element>) async throws(FileClientError) in
-            elements += page.elements
-            return true
+    /// Returns the entries of all pages of a list, or the first `maxCount`.
+    package func list<Page: PagedDocument, Entry>(
+        _ call: EndpointCall<Page>, hasLimit: Bool = true, maxCount: Int = .max,
+        _ entries: (Page) -> [Entry]
+    ) async throws(FileClientError) -> [Entry] {
+        var all: [Entry] = []
+        try await self.pages(of: call, hasLimit: hasLimit) { (page) throws(FileClientError) in
+            all += entries(page)
+            return all.count < maxCount
         }
-        return elements
-    }
-
-    /// Requests a document.
-    func get<Document: JSONConvertible>(
-        _ path: [String], _ query: [(String, String)] = [], about subject: String
-    ) async throws(FileClientError) -> Document {
-        try await self.send(.get, path, query: query, about: subject).decode()
-    }
-
-    /// Requests a list that has no pages.
-    func list<Element: ListedDocument>(
-        _ path: [String], about subject: String
-    ) async throws(FileClientError) -> [Element] {
-        try await self.send(.get, path, about: subject).decode(DocumentList<Element>.self).elements
-    }
-
-    /// Returns the signed-in user, and the space that their drive uses.
-    package func account() async throws(FileClientError) -> AccountDocument {
-        try await self.get(["me"], about: "your account")
-    }
-
-    /// Turns kinds of email on or off, and returns which the user then gets.
-    package func mailPreferences(changing changes: Requests.MailPreferences)
-        async throws(FileClientError) -> MailPreferencesDocument
-    {
-        let isRead = changes.json == [:]
-        return try await self.send(
-            isRead ? .get : .patch, ["me", "mail"], isRead ? nil : changes,
-            about: "your email preferences"
-        ).decode(MailPreferencesDocument.self)
+        return Array(all.prefix(maxCount))
     }
 
     /// Creates a session for files only. Returns its token, or `nil` if the caller has a scope.
     package func createFileSession(label: String) async throws(FileClientError) -> String? {
-        let subject = "creating a session"
+        let call = API.createFileSession(body: .init(label: label), about: "creating a session")
         do throws(FileClientError) {
-            let response = try await self.send(
-                .post, ["me", "file-sessions"], Requests.FileSession(label: label), about: subject)
-            return try response.decode(NewSessionDocument.self).token
+            return try await self.fetch(call).token
         } catch .refused(let refusal, _) where refusal.code == "forbidden" { return nil }
     }
 
     /// Signs out. Every edge rejects the session within a second.
     package func signOut() async throws(FileClientError) {
         do throws(FileClientError) {
-            _ = try await self.send(.delete, ["sessions", "current"], about: "session")
+            try await self.send(API.revokeSession("current", about: "session"))
         } catch .sessionExpired {}
     }
 
@@ -146,14 +135,14 @@ package struct DriveClient: Sendable {
     }
 
     func all() async throws(FileClientError) -> [DriveDocument] {
-        try await self.pagedList(["drives"], about: "list of drives")
+        try await self.list(API.listDrives(about: "list of drives"), \.elements)
     }
 
     /// Returns whether the user can open a drive. One that is shared with them is among `names`
     /// only once they have accepted it.
     func canOpen(drive name: String) async throws(FileClientError) -> Bool {
         do {
-            _ = try await self.send(.get, ["files"], query: [("path", name)], about: name)
+            try await self.send(API.findFile(query: [("path", name)], about: name))
             return true
         } catch {
             guard case .refused(let refusal, _) = error, [400, 403, 404].contains(refusal.status)
@@ -169,7 +158,7 @@ package struct DriveClient: Sendable {
     /// - Throws: `.refused` if the drive has no such item.
     package func find(_ path: String) async throws(FileClientError) -> FileDocument? {
         do throws(FileClientError) {
-            return try await self.get(["files"], [("path", path)], about: path) as FileDocument
+            return try await self.fetch(API.findFile(query: [("path", path)], about: path))
         } catch .refused(let refusal, let subject) where refusal.code == "no-such-file" {
             // Edges don't reveal whether a drive exists if the user can't access it.
             let start = path.splitBytes(separator: "/").first.map(String.init) ?? ""
@@ -212,8 +201,7 @@ package struct DriveClient: Sendable {
 
     /// Returns a file's current and previous versions, newest first.
     package func versions(of file: FileDocument) async throws(FileClientError) -> [RemoteVersion] {
-        let versions: [VersionDocument] = try await self.pagedList(
-            ["files", file.id, "versions"], about: file.path)
+        let versions = try await self.list(API.listVersions(file.id, about: file.path), \.elements)
         let key = file.remotePath.key
         let older = versions.map {
             RemoteVersion(
@@ -231,9 +219,9 @@ package struct DriveClient: Sendable {
     ///
     /// - Throws: `.noSuchVersion` if the version doesn't exist.
     package func delete(version: String?, of file: FileDocument) async throws(FileClientError) {
-        let path = ["files", file.id, "versions"] + (version.map { [$0] } ?? [])
+        let call = version.map { API.deleteVersion(file.id, $0, about: file.path) }
         do throws(FileClientError) {
-            _ = try await self.send(.delete, path, about: file.path)
+            try await self.send(call ?? API.deleteVersions(file.id, about: file.path))
         } catch .refused(let refusal, _) where refusal.code == "no-such-file" && version != nil {
             throw .noSuchVersion(file.remotePath)
         }
@@ -246,8 +234,7 @@ package struct DriveClient: Sendable {
         version: String, of file: FileDocument
     ) async throws(FileClientError) {
         do throws(FileClientError) {
-            _ = try await self.send(
-                .post, ["files", file.id, "versions", version, "restore"], about: file.path)
+            try await self.send(API.restoreVersion(file.id, version, about: file.path))
         } catch .refused(let refusal, _) where refusal.code == "no-such-file" {
             throw .noSuchVersion(file.remotePath)
         }

@@ -22,13 +22,14 @@ final class FetchResponse {
         through edges: EdgeClient,
         _ attempts: inout EdgeAttempts
     ) async throws(FileClientError) {
-        var request = EdgeRequest(.post, filesAPI: ["fetch"], subject: subject)
-        request.headers = [("content-type", "application/json")]
+        let call = API.fetch(
+            body: .init(restoreGeneration: restoreGeneration, files: files), about: subject)
+        var request = call.request
         request.acceptsCompression = true
         request.isBatch = true
-        let body = Requests.Fetch(restoreGeneration: restoreGeneration, files: files).json.bytes
-        self.response = try await edges.send(request, &attempts, bodyBytes: UInt64(body.count)) {
-            .bytes(body)
+        self.response = try await edges.send(request, &attempts, bodyBytes: UInt64(call.body.count))
+        {
+            .bytes(call.body)
         }
         self.edges = edges
         self.request = request

@@ -22,7 +22,7 @@ package struct RemoteSearch: Sendable {
         var unavailable: Set<String> = []
         for second in 0...Self.maxWaitSeconds {
             var hasBegun = false
-            try await self.drives.pages(of: ["search"], self.query, about: "search") {
+            try await self.drives.pages(of: API.search(query: self.query, about: "search")) {
                 (page: SearchDocument) async throws(FileClientError) -> Bool in
                 let isIndexing = !page.indexing.isEmpty
                 guard hasBegun || !isIndexing || second == Self.maxWaitSeconds else { return false }

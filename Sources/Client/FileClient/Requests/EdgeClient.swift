@@ -10,9 +10,9 @@ import Signing
 import Synchronization
 
 /// A response with its complete body.
-struct EdgeResponse {
+package struct EdgeResponse {
     let head: ResponseHead
-    let body: [UInt8]
+    package let body: [UInt8]
     let edge: EdgeAddress
     /// What error messages should name.
     let subject: String

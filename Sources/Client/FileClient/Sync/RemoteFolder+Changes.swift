@@ -178,8 +178,8 @@ extension RemoteFolder {
         _ query: [(String, String)] = []
     ) async throws(FileClientError) -> (page: ChangesDocument, state: FolderState) {
         let id = self.id(self.number)
-        let page: ChangesDocument = try await self.get(
-            ["changes"], [("folder", id)] + query + (self.snapshot?.query ?? []))
+        let page = try await self.get(
+            API.listChanges, query: [("folder", id)] + query + (self.snapshot?.query ?? []))
         self.snapshot?.received(page.snapshot)
         guard let change = page.folder.change, let totals = FolderTotals(page.folder),
             let time = FileDocument.time(page.time)

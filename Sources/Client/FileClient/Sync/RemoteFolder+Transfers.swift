@@ -70,7 +70,7 @@ extension RemoteFolder {
         try await self.client.withPermits(contents) { (content) async throws(FileClientError) in
             let (file, hash) = content
             do throws(FileClientError) {
-                let current: FileDocument = try await self.get(["files", self.id(file)])
+                let current = try await self.get(API.getFile, self.id(file))
                 if current.contentHash == Hex.encode(hash), current.hasTrustedHash { return true }
                 let versions = try await self.contentHashes(ofVersionsOf: file, wanted: hash)
                 if versions.contains(where: { $0.hash == hash }) { return true }

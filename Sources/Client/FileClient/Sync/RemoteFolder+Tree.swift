@@ -74,8 +74,9 @@ extension RemoteFolder {
         var cursor: String?
         while true {
             let position = cursor.map { [("cursor", $0)] } ?? []
-            let page: TreeDocument = try await self.get(
-                ["tree", self.id(folder)], query + position + (self.snapshot?.query ?? []))
+            let page = try await self.get(
+                API.listTree, self.id(folder),
+                query: query + position + (self.snapshot?.query ?? []))
             self.snapshot?.received(page.snapshot)
             // Only an explicit null ends a listing, since the caller deletes what is missing.
             guard try await take(page), let next = page.nextCursor else { return }

@@ -38,9 +38,8 @@ import Primitives
         do { file = try await api.existing(resolved) } catch {
             guard createsMissing, error.isNotFound else { throw error }
             // Another device, or an attempt whose response was lost, may have just created it.
-            _ = try await api.send(
-                .post, ["folders"], Requests.NewFolder(path: resolved, parents: true), about: path,
-                accepting: [.conflict])
+            let call = API.createFolder(body: .init(path: resolved, parents: true), about: path)
+            try await api.send(call, accepting: [.conflict])
             file = try await api.existing(resolved)
         }
         guard file.isFolder else {
@@ -48,8 +47,7 @@ import Primitives
             throw .refused(refusal, subject: path)
         }
         guard !file.isDeleted else { throw .inTrash(path) }
-        let feed: ChangesDocument = try await api.get(
-            ["changes"], [("folder", file.id)], about: path)
+        let feed = try await api.fetch(API.listChanges(query: [("folder", file.id)], about: path))
         guard let drive = DrivePath(file.id).drive, let number = RemoteItem.number(in: file.id)
         else { throw .malformedResponse(subject: path) }
         return RemoteFolder(
@@ -63,7 +61,7 @@ import Primitives
         let words = path.splitBytes(separator: "/").map(String.init)
         // Unlike IDs and the names of drives, a mount's name has its owner in parentheses.
         guard let name = words.first, name.utf8.contains(UInt8(ascii: "(")) else { return path }
-        let list: MountsDocument = try await api.get(["mounts"], about: path)
+        let list = try await api.fetch(API.listMounts(about: path))
         let mount = list.mounts.first { FoldedName.of($0.name) == FoldedName.of(name) }
         guard let id = mount?.id else { throw .noSuchDrive(path: path) }
         return ([id] + words.dropFirst()).joined(separator: "/")
@@ -74,8 +72,7 @@ import Primitives
     package static func shares(
         of client: FileClient
     ) async throws(FileClientError) -> (names: [String: String], revoked: [String]) {
-        let list: MountsDocument = try await DriveClient(edges: client.edges).get(
-            ["mounts"], about: "shared folders")
+        let list = try await client.objects.drives.fetch(API.listMounts(about: "shared folders"))
         return (
             Dictionary(list.mounts.map { ($0.id, $0.name) }) { first, _ in first }, list.revoked
         )
@@ -86,7 +83,7 @@ import Primitives
     package func isRevoked() async throws(FileClientError) -> Bool {
         let id = self.id(self.number)
         do {
-            _ = try await self.get(["changes"], [("folder", id)]) as ChangesDocument
+            _ = try await self.get(API.listChanges, query: [("folder", id)])
             return false
         } catch {
             guard case .refused = error else { throw error }
@@ -94,9 +91,9 @@ import Primitives
         }
         // A session that is limited to a folder may not list mounts.
         let response = try await self.api.send(
-            .get, ["mounts"], query: [("folder", id)], about: id, accepting: [.forbidden])
+            API.listMounts(query: [("folder", id)], about: id), accepting: [.forbidden])
         guard response.head.status.isSuccess else { return false }
-        let list: MountsDocument = try response.decode()
+        let list = try response.document(of: API.listMounts)
         let (revoked, current) = (
             list.revoked, list.mounts.map(\.id) + list.hidden + [list.ownDrive]
         )
@@ -128,9 +125,8 @@ import Primitives
         // refusal would look like the fence of a clone (`isWriterShared`).
         fence.retire()
         do {
-            let path = ["files", id, "fences", "\(writer)"]
-            let response = try await self.api.send(.post, path, about: id)
-            fence.token = try response.decode(FenceDocument.self).token
+            fence.token = try await self.api.fetch(API.createFence(id, "\(writer)", about: id))
+                .token
         } catch {
             fence.hasUnknownOutcome = true
             throw error
@@ -145,8 +141,8 @@ import Primitives
         ofVersionsOf file: UInt64, wanted: [UInt8]? = nil
     ) async throws(FileClientError) -> [(version: String, hash: [UInt8]?)] {
         let id = self.id(file)
-        let current: FileDocument = try await self.get(["files", id])
-        let older: DocumentList<VersionDocument> = try await self.get(["files", id, "versions"])
+        let current = try await self.get(API.getFile, id)
+        let older = try await self.get(API.listVersions, id)
         var versions = older.elements.filter {
             $0.damaged != true && $0.unchecked != true && $0.scan?.readable != false
         }
@@ -175,9 +171,8 @@ import Primitives
     func replacedSave(of file: UInt64, hash: [UInt8]) async throws(FileClientError) -> String? {
         let id = self.id(file)
         do {
-            let save: ReplacedSaveDocument = try await self.api.get(
-                ["files", id, "replaced-saves", Hex.encode(hash)], about: id)
-            return save.versionID
+            let call = API.getReplacedSave(id, Hex.encode(hash), about: id)
+            return try await self.api.fetch(call).versionID
         } catch {
             // Servers of earlier releases don't know the request, and have replaced nothing.
             guard case .refused = error else { throw error }
@@ -223,10 +218,11 @@ import Primitives
 
     /// Requests a JSON document, unless the drive has another restore generation.
     func get<Document: JSONConvertible>(
-        _ path: [String], _ query: [(String, String)] = []
+        _ endpoint: Endpoint<Void, Document>, _ segments: String..., query: [(String, String)] = []
     ) async throws(FileClientError) -> Document {
         let query = query + [("restore_generation", self.restoreGeneration)]
-        return try await self.api.get(path, query, about: self.id(self.number))
+        let request = endpoint.request(segments, query: query, about: self.id(self.number))
+        return try await self.api.fetch(EndpointCall(request: request))
     }
 
     var malformedResponse: FileClientError { .malformedResponse(subject: self.id(self.number)) }

@@ -103,8 +103,7 @@ package final class RemoteWatcher: Sendable {
     private func readSocket() async {
         let edge = self.folder.client.options.edges[self.edges.attempts().edge]
         let id = self.folder.id(self.folder.number)
-        let request = EdgeRequest(
-            .get, filesAPI: ["notifications"], query: [("folder", id)], subject: id)
+        let request = API.waitForChanges.request(query: [("folder", id)], about: id)
         let loop = self.edges.loop
         do {
             try await self.edges.withOwnConnection(for: request, to: edge) { http, request in
@@ -150,8 +149,8 @@ package final class RemoteWatcher: Sendable {
         do {
             // This request fails over, and so finds an edge for the long poll.
             let latest = try await self.folder.api.send(
-                .get, ["changes"], query: [("folder", id)], about: id)
-            let page: ChangesDocument = try latest.decode()
+                API.listChanges(query: [("folder", id)], about: id))
+            let page = try latest.document(of: API.listChanges)
             guard let current = page.folder.change else { throw self.folder.malformedResponse }
             guard current == change else { return }
             let query = [
@@ -160,8 +159,7 @@ package final class RemoteWatcher: Sendable {
             ]
             let deadline = self.edges.loop.now + .seconds(Self.pollSeconds) + Self.responseTimeout
             try await self.edges.withOwnConnection(
-                for: EdgeRequest(.get, filesAPI: ["changes"], query: query, subject: id),
-                to: latest.edge
+                for: API.listChanges.request(query: query, about: id), to: latest.edge
             ) { http, request in
                 let response = try await http.send(
                     request, to: latest.edge.endpoint, deadline: deadline)

@@ -108,8 +108,8 @@ extension DriveClient {
         )
         let folder: FileDocument
         do throws(FileClientError) {
-            folder = try await self.get(
-                ["files"], [("path", path), ("children", "10000"), fields], about: path)
+            folder = try await self.fetch(
+                API.findFile(query: [("path", path), ("children", "10000"), fields], about: path))
         } catch .refused(let refusal, _) where refusal.isMissingFile { return [:] }
         guard var page = ChildrenDocument(json: folder.value(.children) ?? .null) else {
             return nil
@@ -119,7 +119,7 @@ extension DriveClient {
             for file in page.files where !file.isFolder { files[FoldedName.of(file.name)] = file }
             guard let cursor = page.nextCursor else { return files }
             let query = [("limit", "10000"), ("cursor", cursor), fields]
-            page = try await self.get(["files", folder.id, "children"], query, about: path)
+            page = try await self.fetch(API.listChildren(folder.id, query: query, about: path))
             guard page.nextCursor != cursor else { throw .malformedResponse(subject: path) }
         }
     }

@@ -32,12 +32,10 @@ package struct SignIn {
     package func session(
         for username: String, password: String, code: String? = nil, label: String
     ) async throws(FileClientError) -> Session {
-        var request = EdgeRequest(.post, filesAPI: ["sessions"], subject: self.subject)
-        request.headers = [("content-type", "application/json")]
-        request.hasPassword = true
         let body = Requests.SignIn(username: username, password: password, code: code, label: label)
-            .json
-        let new: NewSessionDocument = try await self.edges.fetch(request, body: body.bytes).decode()
+        var call = API.signIn(body: body, about: self.subject)
+        call.request.hasPassword = true
+        let new = try await self.edges.fetch(call.request, body: call.body).document(of: API.signIn)
         return (new.token, new.user.username)
     }
 

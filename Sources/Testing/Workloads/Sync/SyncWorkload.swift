@@ -70,7 +70,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
             ])
             let folder = try await drives.existing("\(Self.owner)/\(Self.sharedFolder)")
             guest = try await self.signUp(Self.guest)
-            try await drives.share(folder, with: Self.guest, as: .editor)
+            try await drives.send(Self.share(folder, with: Self.guest, as: .editor))
             path = folder.id
         }
         if self.scenario.hasShareInside { try await self.shareFolder(with: client) }
@@ -104,7 +104,8 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
         where ShareViewer.folders.contains(item.path) {
             let folder = try await drives.existing("\(Self.owner)/\(item.path)")
             let isEdited = item.path == ShareViewer.folders[0]
-            try await drives.share(folder, with: Self.guest, as: isEdited ? .editor : .viewer)
+            try await drives.send(
+                Self.share(folder, with: Self.guest, as: isEdited ? .editor : .viewer))
             if isEdited {
                 self.editedShare = try await RemoteFolder.open(
                     folder.id, createsMissing: false, client: guest)
@@ -127,14 +128,22 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
             process, loop: process.loops[0], options: try await self.signUp(Self.guest))
         _ = try await RemoteFolder.open(path, createsMissing: true, client: client)
         guard let folder = try await client.drives?.existing(path) else { return }
-        try await client.drives?.share(folder, with: Self.owner, as: .editor)
+        try await client.drives?.send(Self.share(folder, with: Self.owner, as: .editor))
         // The run's time limit bounds this wait for the share's delivery.
         while try await owner.drives?.sharedWithMe().isEmpty == true {
             try await self.simulator.loop.sleep(for: .milliseconds(100))
         }
-        try await owner.drives?.answerShare(of: folder.id, isAccepted: true)
+        try await owner.drives?.send(
+            API.answerShare(folder.id, body: .init(state: "accepted"), about: folder.id))
         let drive = try await RemoteFolder.open(Self.guest, createsMissing: false, client: client)
         self.sharer = DriveWriter(drive, in: self.simulator, self.scenario, self.model)
+    }
+
+    private static func share(_ folder: FileDocument, with user: String, as role: ShareRole)
+        -> EndpointCall<FileDocument>
+    {
+        API.setGrant(
+            folder.id, body: .init(username: user, role: role.rawValue), about: folder.path)
     }
 
     /// Creates a user, and returns the options of a client that is signed in as them.
