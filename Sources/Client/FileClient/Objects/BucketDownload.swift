@@ -34,7 +34,11 @@ struct BucketDownload: PartDownload {
                 let stored = try file.read(Self.sealBytes, at: self.offset(ofSeal: part))
                 // A part that was never sealed isn't worth reading.
                 if stored.allSatisfy({ $0 == 0 }) { return false }
-                return try stored == self.seal(part, in: file)
+                var crc: UInt32 = 0
+                try file.read(self.plan.range(part)) { (bytes, _) throws(FileError) in
+                    crc = CRC32C.of(bytes, after: crc)
+                }
+                return stored == self.seal(part, crc: crc)
             }
             if !isIntact { missing.append([part]) }
         }
@@ -43,14 +47,16 @@ struct BucketDownload: PartDownload {
 
     func fetch(_ parts: [Int], into writer: PartWriter) async throws(FileClientError) {
         for part in parts {
+            var crc: UInt32 = 0
             try await self.client.objects.read(self.plan.range(part), of: self.object) {
                 (bytes, offset) async throws(FileClientError) -> Bool in
+                crc = CRC32C.of(bytes, after: crc)
                 try await writer.write(bytes, at: offset)
                 return true
             }
+            let seal = self.seal(part, crc: crc)
             try await self.client.environment.onDisk { () throws(FileError) in
-                try writer.file.write(
-                    self.seal(part, in: writer.file), at: self.offset(ofSeal: part))
+                try writer.file.write(seal, at: self.offset(ofSeal: part))
             }
             writer.tally.finished(self.plan.range(part))
         }
@@ -67,10 +73,7 @@ struct BucketDownload: PartDownload {
         self.object.sizeBytes + UInt64(part * Self.sealBytes)
     }
 
-    private func seal(_ part: Int, in file: any File) throws(FileError) -> [UInt8] {
-        let range = self.plan.range(part)
-        var crc: UInt32 = 0
-        try file.read(range) { (bytes, _) throws(FileError) in crc = CRC32C.of(bytes, after: crc) }
-        return SHA256.hash(Array("\(self.object.etag) \(range) \(crc)".utf8))
+    private func seal(_ part: Int, crc: UInt32) -> [UInt8] {
+        SHA256.hash(Array("\(self.object.etag) \(self.plan.range(part)) \(crc)".utf8))
     }
 }
