@@ -145,6 +145,8 @@ package final class ClusterClient: Sendable {
     package func hasReached(
         _ version: ClusterVersion, by deadline: Instant
     ) async throws(ClusterError) -> Bool {
+        // Below that version, nothing is served or proposed.
+        if version <= self.settings.oldestServedVersion { return true }
         if version > self.knownVersion ?? .first { try await self.refreshTables(by: deadline) }
         return version <= self.knownVersion ?? .first
     }

@@ -61,6 +61,7 @@ package struct FilesAPI: EdgeAPI {
         if route.acceptsCompressedBody { request.timedSince = exchange.loop.now }
         try await request.require(route.audience)
         try request.requireDeclared(by: route)
+        try await request.drives.objects.metadata.require(route.version, deadline: request.deadline)
         if let purpose = route.lookup { try await request.resolveFingerprint(for: purpose) }
         do { try await route.operation(request) } catch {
             // A leader refuses an administrator's old session like any other user's.

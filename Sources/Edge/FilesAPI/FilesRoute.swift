@@ -1,4 +1,5 @@
 import APIDocuments
+import Catalog
 import DriveAccess
 import Formats
 import Gateway
@@ -29,6 +30,8 @@ package struct FilesRoute: Sendable {
     let isForSetup: Bool
     /// Set if the path may have a fingerprint in place of the ID.
     let lookup: Fingerprints.Purpose?
+    /// The cluster version that it needs. Until the cluster has that, the route gets 501.
+    private(set) var version = ClusterVersion.oldestServed
     let operation: Operation
     /// The function that returns the route's stored content, if it has any. It follows `operation`.
     private(set) var download: (@Sendable (FilesRequest) async throws -> Download?)?
@@ -82,10 +85,10 @@ package struct FilesRoute: Sendable {
 
     /// Creates a route whose function returns stored content.
     init(
-        _ method: Method, _ pattern: String, query: String, lookup: Fingerprints.Purpose,
+        _ endpoint: Endpoint<Void, RawBody>, query: String, lookup: Fingerprints.Purpose,
         _ download: @escaping @Sendable (FilesRequest) async throws -> Download?
     ) {
-        self.init(method, pattern, query: query, lookup: lookup) { _ in }
+        self.init(endpoint, for: .sessions, query: query, lookup: lookup) { _ in }
         self.download = download
     }
 
@@ -118,6 +121,13 @@ package struct FilesRoute: Sendable {
             try await operation(request)
             return nil
         }
+    }
+
+    /// Returns the route of a feature whose formats a version has introduced.
+    func needing(_ version: ClusterVersion) -> Self {
+        var route = self
+        route.version = version
+        return route
     }
 
     /// Returns the segments that match `{}` and `{*}`, or `nil` if the path doesn't match.

@@ -49,3 +49,16 @@ package enum IndexChecker {
         return violations
     }
 }
+
+extension SimulatedClient {
+    /// Adds a user whom a bare command has created to the index at once, as an edge does.
+    package func list(_ user: UserName, isAdministrator: Bool, through machine: SimulatedNode)
+        async throws
+    {
+        let lists: [IndexList.Kind] = isAdministrator ? [.users, .administrators] : [.users]
+        try await self.withAccess(on: machine) { access, _, deadline in
+            await access.metadata.cluster.index(deadline: deadline)
+                .expedite(lists.map { GlobalEntry(user, in: $0) })
+        }?.get()
+    }
+}

@@ -108,7 +108,8 @@ struct SimulatedIdentities {
     /// Restricts a bootstrap to the slots that the run uses, and gives spare voters
     /// the meta role, as the settings require.
     private func adapted(_ whole: Bootstrap) -> Bootstrap {
-        let fixed = [whole.firstAccessKey.id.slot, AccountPolicy.slot]
+        let key = whole.firstAccessKey
+        let fixed = [key.id.slot, IndexList(.buckets, of: key.owner).slot, AccountPolicy.slot]
         let used = Set(self.settings.buckets.map(\.slot) + fixed).sorted()
         let slots = used.compactMap { slot in
             whole.groupTable.group(owning: slot).map { group in

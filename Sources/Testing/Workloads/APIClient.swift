@@ -39,6 +39,8 @@ extension APIClient {
         guard await cluster.submit(command, to: group) == .userCreated else {
             throw StepError(step: "creating \(name)")
         }
+        try await SimulatedClient(cluster, bucket: user.drive)
+            .list(user, isAdministrator: isAdministrator, through: cluster.machines[0])
         var client = APIClient(of: cluster, name: name)
         let response = await client.signIn(through: cluster.machines[0])
         guard let token = response?.document?["token"]?.text else {

@@ -5,6 +5,7 @@ import IORuntime
 import Primitives
 import Signing
 import Synchronization
+import Testing
 
 /// The state that fake edges share. Each `FakeEdge` serves a minimal S3 API from it, checks signed
 /// payload hashes, and injects the faults that a test requests.
@@ -84,6 +85,9 @@ final class FakeEdge: HTTPResponder {
     }
 
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
+        if request.head.headers.contains("authorization") {
+            #expect(request.head.headers.text("holdfast-release") == "\(Release.current)")
+        }
         if request.head.headers.text("content-encoding") == "zstd" {
             self.store.state.withLock { $0.compressedCount += 1 }
             do { try await exchange.respond(OutgoingResponse(.unsupportedMediaType)) } catch {

@@ -1,5 +1,7 @@
+import Catalog
 import HTTPSyntax
 import SimulatedAPI
+import Simulation
 import TestSupport
 import Testing
 
@@ -15,6 +17,17 @@ import Testing
             for text in ["new", "0.4", "0..4", "0.4.0.1", "0.4.99999"] {
                 try await ada.expect(400, "GET me", headers: [header: text])
             }
+        }
+    }
+
+    /// The node acts like a release that serves at an earlier version than its routes need.
+    @Test func `a route is refused until the cluster has its version`() throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.release) = (1, .release02)
+        try Testbed(settings).run { testbed in
+            let refusal = try await APIClient(testbed, "ada", token: "").anonymous
+                .expect(501, "GET openapi.yaml")
+            expectTrue(refusal.string("detail").contains("needs cluster version 4"))
         }
     }
 }

@@ -127,6 +127,8 @@ package struct Testbed: Sendable {
             wrappedKey: key.bytes, quotaBytes: quotaBytes)
         let created = try await self.submit(AnyCommand(create), in: group)
         #expect(created == CommandResult(CreateUser.Outcome.userCreated))
+        try await SimulatedClient(self.cluster, bucket: user.drive)
+            .list(user, isAdministrator: isAdministrator, through: self[0])
         return group
     }
 

@@ -174,8 +174,7 @@ import Primitives
             let call = API.getReplacedSave(id, Hex.encode(hash), about: id)
             return try await self.api.fetch(call).versionID
         } catch {
-            // Servers of earlier releases don't know the request, and have replaced nothing.
-            guard case .refused = error else { throw error }
+            guard case .refused(let refusal, _) = error, refusal.status == 404 else { throw error }
             return nil
         }
     }

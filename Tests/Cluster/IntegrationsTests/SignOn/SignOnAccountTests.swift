@@ -4,6 +4,7 @@ import Formats
 import Node
 import Primitives
 import SimulatedAPI
+import SimulatedRuntime
 import Simulation
 import TestSupport
 import Testing
@@ -26,6 +27,8 @@ import Testing
             try await cluster.submit(command, deadline: deadline)
         }
         expectEqual(try outcome?.get(), .bucketConfigured)
+        // Until its notice is delivered, since no edge has preregistered the names.
+        try await testbed.simulator.loop.sleep(for: .seconds(2))
     }
 
     @Test func `a first sign-in creates the account that a slower one has claimed`() throws {

@@ -55,6 +55,7 @@ import Testing
 
     @Test func `a recipient is found by their name, or its beginning`() throws {
         try DAVClient.run(.nextcloud, withSlotsFor: ["car"]) { dora, _ in
+            try await dora.api.awaitIndex()
             let carl: JSONValue = [
                 "label": "carl", "value": ["shareType": 0, "shareWith": "carl"],
             ]
