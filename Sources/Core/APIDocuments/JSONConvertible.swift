@@ -185,6 +185,7 @@ public struct DocumentPage<Element: ListedDocument>: CustomJSON, PagedDocument {
     public init?(json: JSONValue) {
         let cursor: JSONValue = json["next_cursor"] ?? JSONValue.null
         guard let list = DocumentList<Element>(json: json),
+            json.names?.contains("next_cursor") == true,
             cursor == JSONValue.null || cursor.text != nil
         else { return nil }
         self.init(list.elements, nextCursor: cursor.text)

@@ -77,9 +77,8 @@ struct BlockUpload: PartUpload {
                 request.chunkSize = UInt64(blocks) * BlockHashes.blockBytes
             }
         }
-        let document: UploadProgressDocument = try await self.client.objects.drives.send(
-            .post, ["uploads"], request, about: self.subject
-        ).decode()
+        let document = try await self.client.objects.drives.fetch(
+            API.createUpload(body: request, about: self.subject))
         let partBytes = document.upload.chunkSize
         guard (1...UInt64(Int64.max)).contains(partBytes),
             partBytes.isMultiple(of: BlockHashes.blockBytes)
@@ -106,9 +105,8 @@ struct BlockUpload: PartUpload {
     func complete(_ files: [FileDocument?]) async throws(FileClientError) -> FileDocument {
         for case let file? in [self.stored] + files { return file }
         try await self.gate?.check()
-        let response = try await self.client.objects.drives.send(
-            .post, ["uploads", self.id, "complete"], about: self.subject)
-        return try response.decode()
+        return try await self.client.objects.drives.fetch(
+            API.completeUpload(self.id, body: .init(), about: self.subject))
     }
 
     /// Returns the ranges of the missing parts that the base has.
@@ -132,8 +130,8 @@ struct BlockUpload: PartUpload {
 
     func abort() async {
         do {
-            _ = try await self.client.objects.drives.send(
-                .delete, ["uploads", self.id], about: self.subject)
+            try await self.client.objects.drives.send(
+                API.cancelUpload(self.id, about: self.subject))
         } catch {
             // The cluster deletes uploads that receive no part for a week.
         }
@@ -147,9 +145,7 @@ struct BlockUpload: PartUpload {
         let expected = BlockHashes(
             sizeBytes: UInt64(range.count),
             blocks: Array(self.hashes.blocks[BlockHashes.blocks(in: range)]))
-        var request = EdgeRequest(
-            .put, filesAPI: ["uploads", self.id, "chunks", "\(part.index + 1)"],
-            subject: self.subject)
+        var request = API.putPart.request([self.id, "\(part.index + 1)"], about: self.subject)
         request.compressesBody = true
         request.isDivisible = range.count <= Self.maxBufferedBytes
         // The edge can verify a single block. The hash of a longer part isn't known, so its

@@ -30,25 +30,6 @@ package struct DriveClient: Sendable {
         try await self.send(call).decode()
     }
 
-    /// Sends a request to the path with these components after `/v1/`.
-    func send(
-        _ method: HTTPSyntax.Method, _ path: [String], query: [(String, String)] = [],
-        _ document: (any RequestDocument)? = nil, about subject: String,
-        accepting accepted: [Status] = []
-    ) async throws(FileClientError) -> EdgeResponse {
-        var request = EdgeRequest(method, filesAPI: path, query: query, subject: subject)
-        if document != nil { request.headers = [("content-type", "application/json")] }
-        let call = EndpointCall<Void>(request: request, body: document?.json.bytes ?? [])
-        return try await self.send(call, accepting: accepted)
-    }
-
-    /// Requests the document at the path with these components after `/v1/`.
-    func get<Document: JSONConvertible>(
-        _ path: [String], _ query: [(String, String)] = [], about subject: String
-    ) async throws(FileClientError) -> Document {
-        try await self.send(.get, path, query: query, about: subject).decode()
-    }
-
     /// Sends a request of any API, and repeats it if the password had to be confirmed.
     func fetchConfirming(
         _ request: EdgeRequest, body: [UInt8] = []

@@ -49,7 +49,7 @@ extension DriveStore {
         let item: FileDocument
         do throws(FileClientError) {
             let name = path.description
-            item = try await self.drives.get(["files"], [("path", name)], about: name)
+            item = try await self.drives.fetch(API.findFile(query: [("path", name)], about: name))
         } catch .refused(let refusal, _) where refusal.isMissingFile { return [] }
         guard !item.isFolder, !item.isLink, item.sizeBytes <= self.maxFetchedBytes else {
             return []

@@ -25,7 +25,8 @@ extension FilesRoute {
         .init(API.Presigned.download, lookup: .content, PresignedOperations.download),
         .init(API.Presigned.getFile, lookup: .metadata, PresignedOperations.get),
         .init(
-            API.Presigned.deleteFile, conditional: true, lookup: .parts, PresignedOperations.delete),
+            API.Presigned.deleteFile, conditional: true, lookup: .parts,
+            PresignedOperations.delete),
         .init(API.Presigned.getDownloadURL, lookup: .content, PresignedOperations.download),
         .init(
             API.Presigned.checkParts, maxBytes: PresignedOperations.maxBodyBytes, lookup: .parts,

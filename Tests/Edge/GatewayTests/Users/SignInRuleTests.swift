@@ -1,3 +1,4 @@
+import APIDocuments
 import Catalog
 import Cryptography
 import DriveAccess
@@ -127,7 +128,7 @@ import Testing
             options.askForSecret = ask
             let client = FileClient(
                 environment, loop: environment.simulatedLoops[0], options: options, security: nil)
-            do { try await client.drives?.removeTeam(team, newOwner: nil) } catch {
+            do { try await client.drives?.send(API.deleteTeam(team, about: "team")) } catch {
                 return "\(error)"
             }
             return "deleted"
