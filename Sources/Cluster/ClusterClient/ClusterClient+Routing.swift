@@ -70,6 +70,8 @@ extension ClusterClient {
         deadline: Instant, ignoringBreaker: Bool = false, mayShare: Bool = false,
         onError: (CallError) -> Void = { _ in }, accepts: (PeerResponse) -> Bool = { _ in true }
     ) async throws(ClusterError) -> Call.Answer? {
+        // Waiting nodes lead no data group, so the call might only time out.
+        if group != .system, self.isWaitingForUpgrade { throw .unavailable(Self.upgradeAdvice) }
         // A group that has answered is probably just failing over. So is one whose leader
         // `checkResend` looks for.
         var searchEnd = deadline

@@ -175,7 +175,8 @@ package final class ClusterClient: Sendable {
 
     /// Either source may be stale, but the version never falls.
     private var knownVersion: ClusterVersion? {
-        [self.versions?.current, self.settings.savedVersion].compactMap { $0 }.max()
+        let saved = self.settings.savedVersion
+        return self.state.withLock { $0.versions?.current }.map { max($0, saved ?? $0) } ?? saved
     }
 
     /// What to do while `isWaitingForUpgrade`, for the operator.

@@ -232,7 +232,8 @@ package struct HealthMonitor: Sendable {
         status.clusterVersion = cluster.versions.map { table in
             let newest = cluster.nodes.filter(\.isPeer).map { table.newest(of: $0.id) }.min()
             return ClusterStatus.Version(
-                current: table.current.rawValue, supported: (newest ?? table.current).rawValue)
+                current: table.current.rawValue, supported: (newest ?? table.current).rawValue,
+                advice: table.current < .oldestServed ? ClusterClient.upgradeAdvice : nil)
         }
         status.backup = cluster.backupStatus.map { Self.summary(of: $0, at: cluster.clock.time) }
         return status

@@ -23,6 +23,8 @@ package struct MetaSettings: Sendable {
     package var bootstrapVersion = ClusterVersion.oldestServed
     /// What creates the first user and the buckets of a new cluster. Each command has a slot.
     package var initialCommands: [AnyCommand] = []
+    /// The entries that their rows have in the global index.
+    package var initialEntries: [GlobalEntry] = []
     /// Whether the previous process ended with a disk failure. States are then read in full.
     package var isAfterDiskFailure = false
 

@@ -146,7 +146,7 @@ extension ClusterStatus {
         guard !groups.isEmpty else { return [] }
         return [
             "no leader in group\(groups.count == 1 ? "" : "s") " + groups.joined(separator: ", ")
-        ]
+        ] + [self.clusterVersion?.advice].compactMap { $0 }
     }
 
     private var unavailableData: [String] {

@@ -113,6 +113,8 @@ public struct ClusterStatus: Codable, Equatable, Sendable {
         public let current: UInt16
         /// The newest version that every node supports.
         public let supported: UInt16
+        /// Set if nodes of this release wait for a later version, and says what to do.
+        public var advice: String?
     }
 
     @Memberwise public struct Backup: Codable, Equatable, Sendable {

@@ -244,14 +244,14 @@ final class EdgeRouter: HTTPResponder {
     private func answer(_ exchange: APIExchange, by api: any EdgeAPI) async throws {
         if try await self.leases.reuse(for: exchange) { return }
         let basis = self.leases.makeBasis(for: exchange)
-        let count = exchange.commonHeaders.bytes.count
+        let headerBytes = exchange.commonHeaders.bytes.count
         var download: Download?
         var failure: (any Error)?
         func run() async throws {
             download = try await api.respond(to: exchange)
             guard let download else { return }
             try await self.leases.send(
-                download, to: exchange, basis: basis, commonHeaderBytes: count)
+                download, to: exchange, basis: basis, commonHeaderBytes: headerBytes)
         }
         do {
             if let basis { try await basis.record(run) } else { try await run() }

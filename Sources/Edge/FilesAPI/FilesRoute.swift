@@ -57,7 +57,8 @@ package struct FilesRoute: Sendable {
     ///   - query: The names of its parameters, separated by spaces.
     ///   - status: The status that goes with a document. A `Void` response is always 204.
     ///   - operation: Returns the response. It returns `nil` if it has parked the request, or has
-    ///     responded in another way, such as with CSV or with a job.
+    ///     responded in another way, such as with CSV or with a job. One that returns `Void` must
+    ///     not respond itself.
     init<Request, Response>(
         _ endpoint: Endpoint<Request, Response>, for audience: Audience = .sessions,
         query: String? = "", status: Status = .ok, conditional isConditional: Bool = false,

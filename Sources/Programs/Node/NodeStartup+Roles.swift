@@ -37,7 +37,13 @@ extension NodeStartup {
             preferredLeaders: Dictionary(preferred, uniquingKeysWith: { first, _ in first }),
             bootstrap: self.identity.bootstrap)
         settings.initialCommands = self.identity.buckets.map { AnyCommand(CreateInitialBucket($0)) }
+        settings.initialEntries = self.identity.buckets.map {
+            GlobalEntry($0.name, in: .buckets, of: $0.owner)
+        }
         if let user = self.identity.administrator {
+            settings.initialEntries += [.users, .administrators].map {
+                GlobalEntry(user.name, in: $0)
+            }
             settings.initialCommands.append(AnyCommand(user))
         }
         settings.bootstrapVersion = self.options.supportedVersions.upperBound

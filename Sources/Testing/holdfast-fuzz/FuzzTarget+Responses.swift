@@ -42,11 +42,11 @@ extension FuzzTarget {
         """
     private static let versions = """
         {"versions":[{"version_id":"w","size":1,"content_hash":"00","uploaded_by":"ada",\
-        "uploaded_at":"t","replaced_at":"t"}]}
+        "uploaded_at":"t","replaced_at":"t"}],"next_cursor":null}
         """
     private static let teams = """
         {"teams":[{"name":"t","display_name":"T","created_at":"t",\
-        "members":[{"username":"ada","display_name":"","role":"editor"}]}]}
+        "members":[{"username":"ada","display_name":"","role":"editor"}]}],"next_cursor":null}
         """
     private static let shares = """
         {"shares":[{"file":\(Self.file),"shared_by":"ada","team":null,"shared_at":"t",\

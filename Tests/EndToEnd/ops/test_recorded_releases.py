@@ -8,12 +8,13 @@ import json
 import os
 import random
 import signal
+import subprocess
 
 import pytest
 
 from cli.shell import Shell
 from s3.client import connect, create_locked_bucket, public_policy, set_default_retention
-from support.cluster import PIXEL, ROOT, WEAK_HASHES, Client, Cluster, totp, wait_for
+from support.cluster import PIXEL, PROGRAM, ROOT, WEAK_HASHES, Client, Cluster, totp, wait_for
 from support.recordings import STORED, confirm_upgrade, pack, program_release, unpacked
 
 pytestmark = pytest.mark.ci
@@ -166,6 +167,8 @@ class SkippingCluster(Cluster):
             wait_for(f"node {node} waits", lambda: "Run 0.3.0 on all nodes" in self.readiness(node), seconds=60)
         Client(self).send("GET", "me", status=503)
         assert "Run 0.3.0 on all nodes" in self.admin("user", "add", "early", fails=True)
+        wait_for("the advice", lambda: "Run 0.3.0 on all nodes" in subprocess.run(
+            [PROGRAM, "status", "--dir", self.directory], capture_output=True, text=True).stdout)
         confirm_upgrade(self)
         for node in nodes:
             wait_for(f"node {node} is ready", lambda: self.is_ready(node), seconds=60)

@@ -156,6 +156,13 @@ def test_initial_buckets_survive_a_crash_while_the_groups_are_created(tmp_path, 
         assert server.buckets() == BUCKETS
 
 
+def test_the_first_listing_has_all_initial_buckets(tmp_path):
+    with Server(tmp_path) as server:
+        client = server.s3()
+        server.start()
+        assert [bucket["Name"] for bucket in client.list_buckets()["Buckets"]] == BUCKETS
+
+
 def test_health_urls_and_a_public_bucket_answer_to_a_service_name(server):
     server.s3().create_bucket(Bucket="site", ACL="public-read")
     for path in "live", "ready", "cluster", "cluster/read":

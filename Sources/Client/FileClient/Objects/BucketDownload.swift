@@ -21,9 +21,13 @@ struct BucketDownload: PartDownload {
         PartPlan(sizeBytes: self.object.sizeBytes, wanted: self.client.options.partBytes)
     }
 
+    /// A seal only shows that a part is as it arrived. After a wrong checksum, any of them may be
+    /// the corrupt one, so all must be fetched again.
     static func isResumable(after error: FileClientError) -> Bool {
-        if case .changedWhileRead = error { return false }
-        return if case .corrupted = error { false } else { true }
+        switch error {
+        case .changedWhileRead, .corrupted: false
+        default: true
+        }
     }
 
     func missingParts(in file: any File) async throws(FileClientError) -> [[Int]] {

@@ -32,7 +32,7 @@ struct BucketUpload: PartUpload {
         // An upload keeps the headers with which it began, so it is only of use if they still hold.
         let stamp =
             "\(plan.sizeBytes) \(plan.partBytes) \(status.modified.milliseconds) "
-            + "\(headers.map(\.value))"
+            + "\(headers.map { [$0.name, $0.value] })"
         let idFile = await UploadIDFile(for: object, stamp: stamp, client)
         let earlier = idFile?.id.map { client.objects.upload($0, of: object) }
         if let earlier, idFile?.hasSameStamp == true, let parts = try await earlier.parts() {

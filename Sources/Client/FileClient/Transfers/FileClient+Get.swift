@@ -104,14 +104,15 @@ extension FileClient {
         while true {
             let response = try await self.edges.send(request, &attempts)
             // A proxy may leave out the length. A HEAD has it, but could describe a later version.
-            let announced = ObjectMetadata(object, version: nil, response.head)
+            let declared = ObjectMetadata(object, version: nil, response.head)
             guard
-                let metadata = announced == nil
-                    ? try await self.objects.metadata(object) : announced
+                let metadata = declared == nil ? try await self.objects.metadata(object) : declared
             else { throw .noSuchObject(object) }
             if metadata.sizeBytes == 0 { await response.drain() }
             let partial = PartialDownload(name, in: directory, metadata.flags, sync: sync, self)
-            let opened = announced == nil ? nil : (response, attempts)
+            let isSame = declared != nil || response.head.headers.text("etag") == metadata.etag
+            if !isSame { response.close() }
+            let opened = isSame ? (response, attempts) : nil
             do throws(FileClientError) {
                 return try await partial.write { (file) async throws(FileClientError) in
                     try await self.read(metadata, from: opened, into: file, progress)

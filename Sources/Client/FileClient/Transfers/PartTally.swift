@@ -26,7 +26,8 @@ final class PartTally: Sendable {
         self.progress.rolledBack(self.pending.withLock { $0.removeValue(forKey: part) } ?? 0)
     }
 
-    /// Records a finished part. Those of its bytes that haven't moved needed no transfer.
+    /// Records a finished part. Those of its bytes that haven't moved needed no transfer. No byte
+    /// may count twice, so call `restart` before a part is sent again.
     func finished(_ part: Range<UInt64>) {
         let movedBytes = self.pending.withLock { $0.removeValue(forKey: part) } ?? 0
         self.finished(movedBytes: movedBytes, keptBytes: UInt64(part.count) - movedBytes)

@@ -49,7 +49,7 @@ struct IndexBuilder: LeaderDuty {
 
     private let lead: LeaderContext
     /// Doubles while the build is complete, fails, or waits for other groups.
-    private var pause = Backoff(from: .milliseconds(25), upTo: .seconds(5))
+    private var pause = Backoff(from: .milliseconds(25), upTo: .seconds(1))
 
     init(_ lead: LeaderContext) { self.lead = lead }
 

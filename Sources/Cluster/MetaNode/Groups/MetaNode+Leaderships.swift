@@ -39,7 +39,7 @@ extension MetaNode {
         guard let driver = self.groups[group] else { return }
         let isReluctant =
             self.clockWatch.isOff || self.links.mustYield || self.phase == .draining
-            || self.logQueue.isSlow(at: self.environment.now)
+            || self.logQueue.isSlow(at: self.environment.now) || self.cluster.isWaitingForUpgrade
         // Its commands would write rows that the cluster's version doesn't have yet.
         let isTooNew = group != .system && self.cluster.isWaitingForUpgrade
         let isBarred = driver.isFenced || self.logQueue.isHung(at: self.environment.now) || isTooNew

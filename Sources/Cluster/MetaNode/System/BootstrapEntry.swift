@@ -18,6 +18,7 @@ struct BootstrapEntry: Sendable {
     let group: GroupID
     let bootstrap: Bootstrap
     let initialCommands: [AnyCommand]
+    let initialEntries: [GlobalEntry]
 
     /// Proposes the entry until the group has it or another node leads.
     func propose(through meta: MetaNode) async {
@@ -72,7 +73,14 @@ struct BootstrapEntry: Sendable {
             .filter { $0.group == self.group }
             .map { AnyCommand(AdoptSlots(slots: $0.slots, epoch: Epoch(1), versionFloor: floor)) }
         if version > .release03 { operations.append(AnyCommand(SetGroupVersion(to: version))) }
-        // The group has no rows yet that the global index could lack.
+        // The index is complete from the start, since each group has the entries of all first rows
+        // as soon as it owns their lists.
+        let entries = ([key.globalEntry] + self.initialEntries).filter {
+            self.bootstrap.groupTable.group(owning: $0.list.slot) == self.group
+        }
+        operations += entries.batches(of: IndexNotice.maxPerCommand).map {
+            AnyCommand(PreregisterEntries($0))
+        }
         let build = IndexBuild.start(after: nil).advanced(to: .complete)
         operations.append(AnyCommand(SetIndexBuild(build, replacing: nil)))
         for command in [AnyCommand(CreateAccessKey(key))] + self.initialCommands {

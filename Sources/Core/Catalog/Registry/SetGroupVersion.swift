@@ -24,12 +24,3 @@ import Wire
         return .groupVersionSet
     }
 }
-
-extension CatalogView {
-    /// Returns the cluster's version as this group has stored it. Commands may write its formats.
-    public func clusterVersion() throws(StoreError) -> ClusterVersion {
-        // A data group has no row for release 0.3.0's version, and runs no command below that.
-        if let version = try self.get(Tables.groupVersion.key) { return version }
-        return try VersionTable.stored(in: self)?.current ?? .release03
-    }
-}

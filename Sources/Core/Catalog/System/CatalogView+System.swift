@@ -3,8 +3,15 @@ import Placement
 import Primitives
 import Wire
 
-/// The rows of the system group, and the master keys and backup hold that every group has.
+/// The rows of the system group, and the version, master keys and backup hold of every group.
 extension CatalogView {
+    /// Returns the cluster's version as this group has stored it. Commands may write its formats.
+    public func clusterVersion() throws(StoreError) -> ClusterVersion {
+        // A data group has no row for release 0.3.0's version, and runs no command below that.
+        if let version = try self.get(Tables.groupVersion.key) { return version }
+        return try VersionTable.stored(in: self)?.current ?? .release03
+    }
+
     public func masterKeys() throws(StoreError) -> MasterKeys {
         try self.get(Tables.masterKeys.key) ?? MasterKeys()
     }

@@ -226,11 +226,17 @@ package struct RestoreRun: Sendable {
 
     /// Waits until the groups have added the restored rows to the global index, which lists need.
     private func awaitIndex() async throws {
+        let began = self.cluster.loop.now
+        var isReported = false
         while true {
             do throws(ClusterError) {
                 let index = self.cluster.index(deadline: self.deadline)
                 if try await index.isEveryBuild(at: .complete) { return }
             } catch { throw BackupError.cluster(error) }
+            if !isReported, self.cluster.loop.now - began > .seconds(10) {
+                self.report("the rows are restored; waiting until all groups have indexed them")
+                isReported = true
+            }
             try await self.cluster.loop.sleep(for: .milliseconds(200))
         }
     }

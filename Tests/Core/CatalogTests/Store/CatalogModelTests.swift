@@ -11,7 +11,7 @@ import Wire
     private let names = ["alpha", "beta", "gamma"].map { bucketName($0) }
     private let keys = ["a", "b", "b/1", "b/2", "c"].map { key($0) }
 
-    @Test(.full, arguments: [1, 3, 4, 5] as [UInt64])
+    @Test(.full, arguments: [1, 3, 4, 6] as [UInt64])
     func `random commands, including duplicates, match the reference model`(
         seed: UInt64
     ) throws {

@@ -15,7 +15,8 @@ import Wire
     }
 }
 
-/// Returns one page of the teams in this Raft group, ordered by slot and name.
+/// Returns one page of the teams in this Raft group, ordered by slot and name. Only the previous
+/// release sends it, while the global index is incomplete.
 @Wire public struct TeamsQuery: Query {
     public static let rules = QueryRules(tag: 54, mayAnswerFromMemory: false)
 

@@ -2,7 +2,8 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// Returns one page of the group's buckets.
+/// Returns one page of the group's buckets. Only the previous release sets `owner` or `grantee`,
+/// while the global index is incomplete.
 @Wire public struct BucketsQuery: Query {
     public static let rules = QueryRules(tag: 4, mayAnswerFromMemory: false)
 
