@@ -416,8 +416,7 @@ package actor MetaNode {
         driver.logClock.becameLeader(isCurrent: isCurrent, at: self.environment.now)
         if let bootstrap = self.settings.bootstrap, self.settings.groups.contains(group) {
             let entry = BootstrapEntry(
-                group: group, bootstrap: bootstrap, initialCommands: self.settings.initialCommands,
-                initialEntries: self.settings.initialEntries)
+                group: group, bootstrap: bootstrap, initialCommands: self.settings.initialCommands)
             self.loop.spawn { await entry.propose(through: self) }
         }
         LeaderContext(self, group, change.term).startDuties()

@@ -21,10 +21,9 @@ package struct MetaSettings: Sendable {
     package var bootstrap: Bootstrap?
     /// The version of a new cluster.
     package var bootstrapVersion = ClusterVersion.oldestServed
-    /// What creates the first user and the buckets of a new cluster. Each command has a slot.
+    /// What creates the first user and the buckets of a new cluster. A command without a slot goes
+    /// to every data group.
     package var initialCommands: [AnyCommand] = []
-    /// The entries that their rows have in the global index.
-    package var initialEntries: [GlobalEntry] = []
     /// Whether the previous process ended with a disk failure. States are then read in full.
     package var isAfterDiskFailure = false
 

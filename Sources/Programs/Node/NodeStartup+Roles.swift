@@ -37,14 +37,17 @@ extension NodeStartup {
             preferredLeaders: Dictionary(preferred, uniquingKeysWith: { first, _ in first }),
             bootstrap: self.identity.bootstrap)
         settings.initialCommands = self.identity.buckets.map { AnyCommand(CreateInitialBucket($0)) }
-        settings.initialEntries = self.identity.buckets.map {
+        var entries = self.identity.buckets.map {
             GlobalEntry($0.name, in: .buckets, of: $0.owner)
         }
         if let user = self.identity.administrator {
-            settings.initialEntries += [.users, .administrators].map {
+            entries += [.users, .administrators].map {
                 GlobalEntry(user.name, in: $0)
             }
             settings.initialCommands.append(AnyCommand(user))
+        }
+        settings.initialCommands += entries.batches(of: IndexNotice.maxPerCommand).map {
+            AnyCommand(PreregisterEntries($0))
         }
         settings.bootstrapVersion = self.options.supportedVersions.upperBound
         settings.isAfterDiskFailure = isAfterDiskFailure

@@ -18,7 +18,6 @@ struct BootstrapEntry: Sendable {
     let group: GroupID
     let bootstrap: Bootstrap
     let initialCommands: [AnyCommand]
-    let initialEntries: [GlobalEntry]
 
     /// Proposes the entry until the group has it or another node leads.
     func propose(through meta: MetaNode) async {
@@ -75,19 +74,13 @@ struct BootstrapEntry: Sendable {
         if version > .release03 { operations.append(AnyCommand(SetGroupVersion(to: version))) }
         // The index is complete from the start, since each group has the entries of all first rows
         // as soon as it owns their lists.
-        let entries = ([key.globalEntry] + self.initialEntries).filter {
-            self.bootstrap.groupTable.group(owning: $0.list.slot) == self.group
-        }
-        operations += entries.batches(of: IndexNotice.maxPerCommand).map {
-            AnyCommand(PreregisterEntries($0))
-        }
         let build = IndexBuild.start(after: nil).advanced(to: .complete)
         operations.append(AnyCommand(SetIndexBuild(build, replacing: nil)))
-        for command in [AnyCommand(CreateAccessKey(key))] + self.initialCommands {
-            if let slot = command.slot, self.bootstrap.groupTable.group(owning: slot) == self.group
-            {
-                operations.append(command)
-            }
+        let first = [
+            AnyCommand(CreateAccessKey(key)), AnyCommand(PreregisterEntries([key.globalEntry])),
+        ]
+        operations += (first + self.initialCommands).filter { command in
+            command.slot.map { self.bootstrap.groupTable.group(owning: $0) == self.group } ?? true
         }
         return operations
     }
