@@ -85,7 +85,7 @@ final class FakeEdge: HTTPResponder {
     }
 
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
-        if request.head.headers.contains("authorization") {
+        if request.head.headers.text("authorization")?.hasPrefix("Bearer") == true {
             #expect(request.head.headers.text("holdfast-release") == "\(Release.current)")
         }
         if request.head.headers.text("content-encoding") == "zstd" {

@@ -186,6 +186,8 @@ import Testing
 
     @Test func `a file that reports a missing package pauses only its own drive`() throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
+            // Otherwise the simulator kills some processes.
+            ada.testbed[0].durations.isolated = .milliseconds(1)
             for (user, hasTools, status) in [(ben, false, 404), (ben, true, 404), (ada, true, 200)]
             {
                 user.testbed[0].hasTools = hasTools

@@ -294,7 +294,8 @@ struct PartitionScenarioTests {
     @Test func `slow disks don't make an edge refuse`() throws {
         try APIClient.run(nodeCount: 3) { ada, _ in
             let testbed = ada.testbed
-            try await ada.awaitIndex()
+            // Until the commands of a new cluster's duties are done.
+            try await ada.wait(.seconds(10))
             for machine in testbed.cluster.machines {
                 machine.disk.conditions.syncTime = .milliseconds(600)...(.milliseconds(900))
             }

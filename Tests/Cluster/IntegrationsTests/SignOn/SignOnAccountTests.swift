@@ -75,6 +75,7 @@ import Testing
                 return try await group.reduce(into: Set<String>()) { $0.insert($1) }
             }
             expectEqual(accounts.count, 1)
+            try await ada.awaitIndex()
             expectEqual(try await ada.get("users").list("users").count, 3)
         }
     }

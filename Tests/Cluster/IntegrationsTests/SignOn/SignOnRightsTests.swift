@@ -37,6 +37,8 @@ import Testing
     /// Returns the user's status and roles, by the lists that an administrator sees.
     private static func rights(_ ada: APIClient) async throws -> [String] {
         let ada = try await ada.signIn()
+        // A user whom a sign-in has created is listed once the index has the notice.
+        try await ada.wait(.seconds(2))
         let user = try await ada.get("users").list("users").last
         var rights = ["administrator", "suspended"].filter { user?[$0] == true }
         for team in try await ada.get("teams").list("teams") {
