@@ -2,6 +2,7 @@ import APITesting
 import Catalog
 import ClusterClient
 import Formats
+import HTTPSyntax
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -77,5 +78,28 @@ extension APIClient {
         await self.send(
             method, target, headers: [("Content-Type", "application/json")], body: json.bytes,
             through: machine)
+    }
+
+    /// Returns the URL with which the text editor saves `bytes`. It needs `If-Match`.
+    static func saveTarget(of bytes: [UInt8], to file: String, keepsVersion: Bool) -> String {
+        let id = Hex.encode(Array(HashedContent.hash(of: bytes).prefix(8)))
+        return "/v1/files/\(file)/text?size=\(bytes.count)&save_id=\(id)&keep=\(keepsVersion)"
+    }
+
+    /// Reads a file, and saves new content as the text editor does. Returns whether that succeeded.
+    ///
+    /// - Parameter isExpected: Whether the user wants to replace what they have read.
+    func save(
+        _ bytes: [UInt8], to file: String, keepsVersion: Bool, _ model: ContentModel?,
+        through machine: SimulatedNode, if isExpected: ([UInt8]) -> Bool = { _ in true }
+    ) async -> Bool {
+        guard let old = await self.send("GET", "/v1/content/\(file)", through: machine),
+            old.isSuccess, isExpected(old.body)
+        else { return false }
+        model?.save(HashedContent(bytes), over: keepsVersion ? nil : HashedContent(old.body))
+        return await self.send(
+            "PUT", Self.saveTarget(of: bytes, to: file, keepsVersion: keepsVersion),
+            headers: [("If-Match", old.headers.text("etag") ?? "")], body: bytes, through: machine
+        )?.isSuccess == true
     }
 }

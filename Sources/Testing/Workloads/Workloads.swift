@@ -1,5 +1,6 @@
 // Workloads uses the whole product in the simulator, through its real APIs, and compares the
 // answers with plain models. Each folder has one `SimulatedWorkload`; `Workloads.all` lists them.
+// `ContentModel` has the two checks that all workloads with drives share.
 
 import Simulation
 
@@ -7,6 +8,6 @@ package enum Workloads {
     /// The workloads from which a seed chooses.
     package static let all: [any SimulatedWorkload.Type] = [
         ObjectWorkload.self, FilesWorkload.self, AccessWorkload.self, SyncWorkload.self,
-        HashWorkload.self,
+        HashWorkload.self, HistoryWorkload.self,
     ]
 }

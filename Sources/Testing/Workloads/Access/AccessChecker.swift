@@ -14,6 +14,8 @@ final class AccessChecker: @unchecked Sendable {
         let method: String
         let target: String
         var body = ""
+        /// Its preconditions.
+        var headers: APIClient.HeaderList = []
         /// The user who must not learn the names of hidden items from the response.
         var reader: PermissionModel.User?
         /// Whether an edge may answer from a lease.
@@ -103,7 +105,7 @@ final class AccessChecker: @unchecked Sendable {
     private func send(_ request: Request, through machine: SimulatedNode) async -> APIResponse? {
         let response = await request.client.send(
             request.method, request.target,
-            headers: request.method == "PROPFIND" ? [("Depth", "1")] : [],
+            headers: request.method == "PROPFIND" ? [("Depth", "1")] : request.headers,
             body: Array(request.body.utf8), through: machine)
         self.cluster.clientMachine.environment.log(
             "access: \(Self.describe(request, machine)): \(response?.statusCode ?? 0)")
@@ -118,10 +120,11 @@ final class AccessChecker: @unchecked Sendable {
         _ machine: SimulatedNode
     ) {
         let isAllowed = request.isAllowed(model)
+        let refusals = Self.refusals + (request.headers.isEmpty ? [] : [412])
         if isAllowed != .maybe { self.decidedCount += 1 }
         if response.isSuccess {
             if isAllowed == .never { self.fail("P6: no permission", response, request, machine) }
-        } else if isAllowed == .always || !Self.refusals.contains(response.statusCode) {
+        } else if isAllowed == .always || !refusals.contains(response.statusCode) {
             self.fail("wrongly refused", response, request, machine)
         }
         guard let reader = request.reader else { return }

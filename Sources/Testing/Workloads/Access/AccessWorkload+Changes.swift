@@ -1,6 +1,7 @@
 import APITesting
 import Catalog
 import Formats
+import HTTPSyntax
 import IORuntime
 import Primitives
 import SimulatedRuntime
@@ -135,9 +136,18 @@ extension AccessWorkload {
     func write(_ file: Item, as actor: Session, through machine: SimulatedNode) async -> Bool {
         guard let content = file.content else { return false }
         self.writeCount += 1
-        let request = self.request(
-            actor, "PUT", "/v1/content/\(file.id)", Self.content(100 + self.writeCount)
-        ) { $0.allows(actor.user, .editor, on: file) }
+        let (text, url) = (Self.content(100 + self.writeCount), "/v1/content/\(file.id)")
+        // The text editor's save needs the current ETag, so it may lose a race.
+        let old =
+            self.random.chance(0.4)
+            ? await self.admin.client.send("GET", url, through: machine) : nil
+        let etag = old?.headers.text("etag")
+        let save = APIClient.saveTarget(of: text.bytes, to: file.id, keepsVersion: true)
+        var request = self.request(actor, "PUT", etag == nil ? url : save, text) {
+            $0.allows(actor.user, .editor, on: file) & (etag == nil ? .always : .maybe)
+        }
+        if let etag { request.headers = [("If-Match", etag)] }
+        self.record(request.body, in: file)
         return await self.checker.write(request.body, to: content, request, through: machine) != nil
     }
 

@@ -36,6 +36,7 @@ package final class AccessWorkload: SimulatedWorkload, @unchecked Sendable {
     static let word = "needle"
 
     let checker: AccessChecker
+    let contents: ContentChecker
     var random: SeededGenerator
     /// The administrator's session, followed by the guests' in the order of their creation.
     var sessions: [Session] = []
@@ -46,9 +47,11 @@ package final class AccessWorkload: SimulatedWorkload, @unchecked Sendable {
         self.random = random
         self.checker = AccessChecker(
             cluster, owner: self.random.chance(0.5) ? Self.buckets[0] : Self.teams[0])
+        self.contents = ContentChecker(
+            drives: [self.checker.owner], users: Self.guests, in: cluster.simulator)
     }
 
-    package var violations: [String] { self.checker.violations }
+    package var violations: [String] { self.checker.violations + self.contents.violations }
     package var checkedOperations: Int { self.checker.decidedCount }
     var cluster: SimulatedCluster { self.checker.cluster }
     var admin: Session { self.sessions[0] }
@@ -89,6 +92,7 @@ package final class AccessWorkload: SimulatedWorkload, @unchecked Sendable {
                     content: isFile ? String(decoding: content.bytes, as: UTF8.self) : nil,
                     recipients: recipients))
         }
+        for file in self.files { self.record(file.content?.latest ?? "", in: file) }
         for _ in 0..<8 { await self.change(through: self.cluster.machines[0]) }
     }
 
@@ -143,6 +147,22 @@ package final class AccessWorkload: SimulatedWorkload, @unchecked Sendable {
         await self.searchContents(below: self.folders[0], as: self.admin, through: machines[0])
         let nodes = machines + self.cluster.caches.map(\.machine)
         for link in self.links { await self.follow(link, through: self.pick(nodes)) }
+    }
+
+    /// Tells the `ContentModel` of a write. Its readers are those with a role while it is current.
+    func record(_ text: String, in file: Item) {
+        let (owner, simulator) = (self.checker.owner, self.cluster.simulator)
+        let users = self.sessions.map(\.user)
+        let began = simulator.now
+        // A command may be applied after it is acknowledged, so each answer covers the time since
+        // the previous one.
+        var asked: [String: Instant] = [:]
+        self.contents.model.put(HashedContent(Array(text.utf8)), in: owner, folder: owner) { name in
+            let since = asked.updateValue(simulator.now, forKey: name) ?? began
+            let model = PermissionModel(owner: owner, since: since, accountsSince: since)
+            return file.content?.equals(text, since: since) != .never
+                && users.contains { $0.name == name && model.has($0, .viewer, on: file) != .never }
+        }
     }
 
     /// Returns the content of a file's version, which its number identifies.

@@ -40,6 +40,13 @@ indirect enum FileAction: Hashable {
     case listTree, listRoot, listTrash, listLocks
     case listVersions(Place)
 
+    /// The content that it writes for the first time.
+    var newContent: HashedContent? {
+        if case .requireLock(_, _, let next) = self { return next.newContent }
+        if case .completeUpload(_, let content) = self { return content }
+        return if case .write(_, let content, _) = self { content } else { nil }
+    }
+
     var createsLock: Bool {
         if case .lock = self { true } else if case .lockExisting = self { true } else { false }
     }

@@ -5,24 +5,27 @@ import Primitives
 import SimulatedRuntime
 import Simulation
 
-/// What the clients of `FilesWorkload` share: two users who may edit each other's drives, the
-/// source of their choices, and the failed checks.
+/// What the clients of a workload share: two users, the source of their choices, and the failed
+/// checks.
 ///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 final class FileClients: @unchecked Sendable {
-    static let names = ["files-owner", "files-editor"]
-
     let cluster: SimulatedCluster
+    let checker: ContentChecker
     var random: SeededGenerator
     private(set) var users: [APIClient] = []
-    private(set) var violations: [String] = []
+    private let names: [String]
+    private var failures: [String] = []
     private var serial = 0
 
-    init(_ cluster: SimulatedCluster, random: SeededGenerator) {
+    init(_ names: [String], _ cluster: SimulatedCluster, random: SeededGenerator) {
+        self.names = names
+        self.checker = ContentChecker(drives: names, users: names, in: cluster.simulator)
         self.cluster = cluster
         self.random = random
     }
 
+    var violations: [String] { self.failures + self.checker.violations }
     var owner: APIClient { self.users[0] }
     var now: Instant { self.cluster.simulator.now }
     /// The wall clocks of the running nodes.
@@ -31,19 +34,41 @@ final class FileClients: @unchecked Sendable {
     }
 
     func signUp() async throws {
-        for name in Self.names {
+        for name in self.names {
             self.users.append(try await APIClient.create(name, in: self.cluster))
         }
-        let edge = self.cluster.machines[0]
-        for (user, other) in zip(self.users, self.users.reversed()) {
-            let root = await user.send("GET", "/v1/files?path=\(user.name)", through: edge)
-            let response = await user.send(
-                "POST", "/v1/files/\(root?.document?["id"]?.text ?? "")/grants",
-                json: ["username": .text(other.name), "role": "editor"], through: edge)
-            guard response?.isSuccess == true else {
-                throw APIClient.StepError(step: "sharing \(user.name): \(response?.text ?? "")")
-            }
-        }
+    }
+
+    func share(_ folder: String, of user: APIClient, with editor: APIClient) async throws {
+        let grant: JSONValue = ["username": .text(editor.name), "role": "editor"]
+        try await self.call(user, "POST", "/v1/files/\(folder)/grants", grant)
+    }
+
+    /// Sends a request to any edge, and throws `APIClient.StepError` unless it succeeds.
+    @discardableResult
+    func call(
+        _ user: APIClient, _ method: String, _ target: String, _ json: JSONValue? = nil,
+        body: [UInt8] = [], headers: APIClient.HeaderList = []
+    ) async throws -> JSONValue {
+        let type: APIClient.HeaderList = json == nil ? [] : [("Content-Type", "application/json")]
+        let response = await user.send(
+            method, target, headers: type + headers, body: json?.bytes ?? body, through: self.edge()
+        )
+        let step = "\(user.name) \(method) \(target): \(response?.statusCode ?? 0)"
+        self.note(step)
+        guard let response, response.isSuccess else { throw APIClient.StepError(step: step) }
+        return response.document ?? .null
+    }
+
+    /// Writes and reads a new file.
+    func probe(through machine: SimulatedNode) async -> Bool {
+        let (user, bytes) = (self.owner, self.content(sizeBytes: 5000))
+        let target = "/v1/content/\(user.name)/\(self.name("probe"))"
+        guard await user.send("PUT", target, body: bytes, through: machine)?.isSuccess == true,
+            let read = await user.send("GET", target, through: machine), read.statusCode < 500
+        else { return false }
+        if read.body != bytes { self.fail("\(target) isn't what was just written") }
+        return true
     }
 
     /// Chooses a running node, as a load balancer would. It may be cut off or paused.
@@ -88,6 +113,6 @@ final class FileClients: @unchecked Sendable {
 
     func fail(_ violation: String) {
         self.note("violation: \(violation)")
-        self.violations.append(violation)
+        self.failures.append(violation)
     }
 }

@@ -129,6 +129,9 @@ struct TreeItem {
 }
 
 extension JSONValue {
+    var id: String { self["id"]?.text ?? "" }
+    /// The drive of a file's document.
+    var drive: String { String(self.id.prefix { $0 != ":" }) }
     var elements: [JSONValue]? { if case .array(let elements) = self { elements } else { nil } }
 
     /// The content that a file's or a version's document describes.

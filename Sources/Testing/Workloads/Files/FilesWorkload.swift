@@ -1,4 +1,5 @@
 import APITesting
+import Formats
 import IORuntime
 import Primitives
 import SimulatedRuntime
@@ -11,7 +12,7 @@ import Simulation
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 final class FilesWorkload: SimulatedWorkload, @unchecked Sendable {
     static let name = "files"
-    static let buckets = FileClients.names
+    static let buckets = ["files-owner", "files-editor"]
 
     /// The number of folders in use at a time, and of the clients in each.
     private static let (folderCount, clientCount) = (3, 3)
@@ -41,12 +42,18 @@ final class FilesWorkload: SimulatedWorkload, @unchecked Sendable {
                 Array(repeating: $0, count: random.chance(0.25) ? 0 : 1 + random.below(3))
             }
         self.webDAVProbability = random.pick([0, 0.3, 0.3, 0.8]) ?? 0
-        self.clients = FileClients(cluster, random: random)
+        self.clients = FileClients(Self.buckets, cluster, random: random)
     }
 
     var violations: [String] { self.clients.violations }
 
-    func setUp() async throws { try await self.clients.signUp() }
+    func setUp() async throws {
+        try await self.clients.signUp()
+        for (user, other) in zip(self.clients.users, self.clients.users.reversed()) {
+            let root = try await self.clients.call(user, "GET", "/v1/files?path=\(user.name)")
+            try await self.clients.share(root.id, of: user, with: other)
+        }
+    }
 
     func run(until end: Instant) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -121,13 +128,7 @@ final class FilesWorkload: SimulatedWorkload, @unchecked Sendable {
     }
 
     func probe(through machine: SimulatedNode) async -> Bool {
-        let (user, bytes) = (self.clients.owner, self.clients.content(sizeBytes: 5000))
-        let target = "/v1/content/\(user.name)/\(self.clients.name("probe"))"
-        guard await user.send("PUT", target, body: bytes, through: machine)?.isSuccess == true,
-            let read = await user.send("GET", target, through: machine), read.statusCode < 500
-        else { return false }
-        if read.body != bytes { self.clients.fail("\(target) isn't what was just written") }
-        return true
+        await self.clients.probe(through: machine)
     }
 
     func verify(through machines: [SimulatedNode]) async throws {

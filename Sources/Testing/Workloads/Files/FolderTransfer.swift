@@ -50,7 +50,9 @@ struct FolderTransfer {
     }
 
     private func write(_ bytes: [UInt8], to path: String, as user: APIClient) async -> Bool {
-        await user.send(
+        let (model, drive) = (self.clients.checker.model, self.user.name)
+        model.put(HashedContent(bytes), in: drive, folder: self.source.path) { _ in true }
+        return await user.send(
             "PUT", "/v1/content/\(self.source.id)/\(path)?parents=true", body: bytes,
             through: self.clients.edge())?.isSuccess == true
     }

@@ -91,9 +91,11 @@ struct FolderUser {
         let target = "/v1/content/\(place)"
         guard let old = await self.send(FileRequest(.read(place), "GET", target)) else { return }
         let bytes = self.clients.content()
+        // `FolderModel` has no runs of saves, so each save keeps a version.
+        let save = APIClient.saveTarget(of: bytes, to: file.id, keepsVersion: true)
         var request = FileRequest(
             .write(place, HashedContent(bytes), if: .content(HashedContent(old.body))), "PUT",
-            target)
+            self.clients.random.chance(0.5) ? save : target)
         request.headers = [("If-Match", old.headers.text("etag") ?? "")]
         request.body = bytes
         request.racesSince = since

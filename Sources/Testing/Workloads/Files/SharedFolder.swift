@@ -66,6 +66,11 @@ final class SharedFolder: @unchecked Sendable {
         let name = "\(self.path) #\(number)"
         let line = "\(request.method) \(request.target)"
         self.clients.note("\(name) \(user.name) at \(machine.name): \(line): \(request.action)")
+        let model = self.clients.checker.model
+        if let content = request.action.newContent {
+            model.put(content, in: self.clients.owner.name, folder: self.path) { _ in true }
+        }
+        if case .purge = request.action { model.purge(in: self.path) }
         let response = await request.send(as: user, through: machine)
         self.eventCount += 1
         var outcome = request.outcome(of: response, root: self.path)

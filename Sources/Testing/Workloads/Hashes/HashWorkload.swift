@@ -71,9 +71,11 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
     private var isReusing = false
     /// The nodes that have recovered, or `nil` while the faults last.
     private var recovered: [SimulatedNode]?
-    private(set) var violations: [String] = []
+    private let contents: ContentChecker
+    private var failures: [String] = []
     private(set) var checkedOperations = 0
 
+    var violations: [String] { self.failures + self.contents.violations }
     private var owner: APIClient { self.users[0] }
     private var editor: APIClient { self.users[1] }
     private var now: Instant { self.cluster.simulator.now }
@@ -81,6 +83,8 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
     init(_ cluster: SimulatedCluster, span: Duration, random: SeededGenerator) {
         var random = random
         self.alphabet = PieceAlphabet(pieceBytes: random.chance(0.2) ? 1 << 20 : 2 << 20, &random)
+        self.contents = ContentChecker(
+            drives: Self.buckets, users: Self.buckets, in: cluster.simulator)
         (self.cluster, self.span, self.random) = (cluster, span, random)
     }
 
@@ -121,6 +125,8 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
             try await self.uploadPrivately(like: self.random.pick(self.decoys) ?? source)
         } else if self.random.chance(0.08) {
             try await self.copyOrRestore(source)
+        } else if self.random.chance(0.05) {
+            await self.saveText(over: source)
         } else {
             try await self.recombine(source)
         }
@@ -231,12 +237,23 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
         let isOld = self.isReplaced("\(source.folder.path)/\(source.name)")
         let folder = isOld ? source.folder : self.folders[self.pick([0, 0, 0, 2])]
         let name = isOld ? source.name : self.newName()
+        self.put(source.content, in: folder)
         let action = isOld ? "versions/\(source.version)/restore" : "copy"
         let file = try await self.request(
             "POST", "/v1/files/\(source.id)/\(action)",
             isOld ? nil : ["parent_id": .text(folder.id), "name": .text(name)], as: self.editor)
         self.sources.append(
             self.record(file, in: folder, source.content, source.parts, source.earlierBlocks))
+    }
+
+    /// Saves one piece as the text editor does.
+    private func saveText(over source: Version) async {
+        let content = [self.random.below(PieceAlphabet.pieceCount)]
+        self.put(content, in: source.folder)
+        self.replaced.insert("\(source.folder.path)/\(source.name)")
+        _ = await self.editor.save(
+            self.alphabet.bytes(of: content), to: source.id, keepsVersion: true, nil,
+            through: self.pick(self.recovered ?? self.cluster.machines))
     }
 
     // MARK: The owner
@@ -275,6 +292,9 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
             "\(upload.user.name) uploads \(upload.name) by \(upload.announcement): parts "
                 + "\(upload.parts), blocks \(upload.blocks), declared \(upload.declared), "
                 + "base \(upload.base?.name ?? "none")")
+        for content in [upload.declared, upload.parts.flatMap { $0 }] {
+            self.put(content, in: upload.folder)
+        }
         do {
             guard let file = try await upload.perform() else { return nil }
             let parts =
@@ -285,6 +305,16 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
             self.fail("the honest upload of \(upload.name) was refused as a mismatch")
             throw failure
         }
+    }
+
+    /// Tells the `ContentModel` of a write. Only the first folder is shared.
+    private func put(_ content: Pieces, in folder: Folder) {
+        let drive = String(folder.path.prefix { $0 != "/" })
+        let isShared = folder.id == self.folders[0].id
+        let hashed = HashedContent(
+            hash: Hex.encode(self.alphabet.contentHash(of: content)),
+            sizeBytes: self.alphabet.size(of: content))
+        self.contents.model.put(hashed, in: drive, folder: folder.path) { isShared || $0 == drive }
     }
 
     private func record(
@@ -328,7 +358,7 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
 
     private func fail(_ violation: String) {
         self.note("violation: \(violation)")
-        self.violations.append(violation)
+        self.failures.append(violation)
     }
 
     private func newName() -> String {

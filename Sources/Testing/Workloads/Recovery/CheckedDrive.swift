@@ -74,7 +74,9 @@ final class CheckedDrive {
         let file = await self.send("PUT", "content/\(path)", bytes, as: user, through: edge)?
             .document
         guard let id = file?["id"]?.text, let version = file?["version_id"]?.text,
-            await self.send("PUT", "content/\(path)", [1], as: user, through: edge) != nil,
+            bytes[0] < 128
+                ? await user.save([1], to: id, keepsVersion: false, nil, through: edge)
+                : await self.send("PUT", "content/\(path)", [1], as: user, through: edge) != nil,
             await self.send("DELETE", "files/\(id)", as: user, through: edge) != nil
         else { return false }
         self.trash.append((id, version, bytes))

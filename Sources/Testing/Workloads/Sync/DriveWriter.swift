@@ -1,7 +1,10 @@
+import APITesting
+import Catalog
 import FileClient
 import IORuntime
 import Primitives
 import SimulatedRuntime
+import Simulation
 
 /// A program that changes the whole drive through the API, as the web app would. It also moves
 /// items out of a shared folder and into it.
@@ -48,10 +51,11 @@ final class DriveWriter: @unchecked Sendable {
         return listing.sorted { $0.item.path < $1.item.path }
     }
 
-    func work(until end: Instant) async throws {
+    /// - Parameter owner: The drive's owner, who uses the text editor.
+    func work(as owner: APIClient, until end: Instant) async throws {
         while self.simulator.now < end {
             try await self.simulator.loop.sleep(for: SyncScenario.pause(&self.random) * 2)
-            do throws(FileClientError) { try await self.act() } catch {
+            do throws(FileClientError) { try await self.act(as: owner) } catch {
                 self.simulator.note("writer", "\(error)")
             }
         }
@@ -70,7 +74,7 @@ final class DriveWriter: @unchecked Sendable {
     }
 
     /// Makes one change. Its condition guarantees that it destroys only what was listed.
-    private func act() async throws(FileClientError) {
+    private func act(as owner: APIClient) async throws(FileClientError) {
         let listing = try await self.list()
         let folder = self.random.pick(listing.filter { $0.item.kind == .folder } + [nil]) ?? nil
         let place = RemotePlace(
@@ -97,8 +101,28 @@ final class DriveWriter: @unchecked Sendable {
         case (3, let (remote, item)?):
             guard let file = remote.file else { return }
             self.model.release(item.edit)
+            if self.random.chance(0.5) { return await self.save(over: item, remote, as: owner) }
             try await self.put(.version(of: remote.number, replacing: file.version), item.path)
         default: try await self.put(.new(place), path)
+        }
+    }
+
+    /// Saves a few times as the text editor does, so that agents meet replaced saves.
+    private func save(over item: SyncItem, _ remote: RemoteItem, as owner: APIClient) async {
+        var old = item.edit
+        for _ in 0...self.random.below(3) {
+            guard let edge = self.random.pick(owner.cluster.running) else { return }
+            let (content, expected) = (self.model.nextHeader, old)
+            let edit = self.model.record(content)
+            self.simulator.note("writer", "saves edit \(edit) to \(item.path)")
+            self.model.release(expected)
+            self.model.require(edit, origin: "\(item.path) in the drive")
+            let isSaved = await owner.save(
+                content, to: "\(owner.name):\(ItemNumber(rawValue: remote.number))",
+                keepsVersion: false, self.model.contents.model, through: edge
+            ) { self.model.edit(of: $0) == expected }
+            guard isSaved else { return self.model.release(edit) }
+            old = edit
         }
     }
 

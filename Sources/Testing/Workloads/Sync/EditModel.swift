@@ -1,4 +1,5 @@
 import Primitives
+import SimulatedRuntime
 
 /// A file, link or folder in one copy of the synced folder.
 struct SyncItem: Equatable, CustomStringConvertible {
@@ -32,6 +33,9 @@ struct SyncItem: Equatable, CustomStringConvertible {
 /// that moment. A version or the trash doesn't count, since nobody would look there. The model
 /// knows nothing about how the agent works.
 final class EditModel {
+    /// Also checks that a drive keeps each edit that it has had, if only in its history. Who may
+    /// read an edit is left to `checkPlaces` and `ShareViewer`.
+    let contents: ContentChecker
     /// Who made each edit, or `nil` if it may disappear. Edit 0 is the empty file.
     private var origins: [String?] = [nil]
     private var editsByHash = [HashedContent.hash(of: []): 0]
@@ -39,8 +43,13 @@ final class EditModel {
     private var places: [Int: Set<Bool>] = [0: [false, true]]
     /// The edits that users have had below each folder at the top.
     private var shown: [String: Set<Int>] = [:]
-    private(set) var violations: [String] = []
+    private var failures: [String] = []
 
+    init(in simulator: Simulator) {
+        self.contents = ContentChecker(drives: SyncWorkload.buckets, users: [], in: simulator)
+    }
+
+    var violations: [String] { self.failures + self.contents.violations }
     var editCount: Int { self.origins.count - 1 }
 
     /// The first line of the next edit, which makes it unique. All have the same length.
@@ -53,6 +62,12 @@ final class EditModel {
         let hash = HashedContent.hash(of: content)
         if let edit = self.editsByHash[hash] { return edit }
         self.editsByHash[hash] = self.origins.count
+        let hashed = HashedContent(hash: Hex.encode(hash), sizeBytes: content.count)
+        for drive in SyncWorkload.buckets {
+            self.contents.model.put(hashed, in: drive, folder: "edit \(self.origins.count)") { _ in
+                true
+            }
+        }
         self.origins.append(nil)
         return self.origins.count - 1
     }
@@ -99,7 +114,7 @@ final class EditModel {
     }
 
     func fail(_ violation: String) {
-        if !self.violations.contains(violation) { self.violations.append(violation) }
+        if !self.failures.contains(violation) { self.failures.append(violation) }
     }
 
     /// Checks that the drive has every required edit.

@@ -33,7 +33,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
     private static let (owner, guest) = ("ada", "ben")
 
     let scenario: SyncScenario
-    let model = EditModel()
+    let model: EditModel
     private(set) var devices: [SimulatedDevice] = []
     private let cluster: SimulatedCluster
     private var writer: DriveWriter?
@@ -50,6 +50,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
     init(_ cluster: SimulatedCluster, _ scenario: SyncScenario) {
         self.cluster = cluster
         self.scenario = scenario
+        self.model = EditModel(in: cluster.simulator)
     }
 
     package convenience init(_ cluster: SimulatedCluster, span: Duration, random: SeededGenerator) {
@@ -160,8 +161,8 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
             if self.scenario.hasClone, let clone = self.devices.last {
                 group.addTask { try await clone.becomeClone(of: self.devices[0], before: end) }
             }
-            if self.scenario.hasDriveWriter, let writer {
-                group.addTask { try await writer.work(until: end) }
+            if self.scenario.hasDriveWriter, let writer, let owner {
+                group.addTask { try await writer.work(as: owner, until: end) }
             }
             try await group.waitForAll()
         }
