@@ -63,13 +63,20 @@ let bans: [Ban] = [
         reason: "a 401 or 403 is created from its Denial",
         allowedIn: ["Sources/Edge/Gateway/Refusals/Refusal+Denials.swift", "Sources/Client/"]),
     Ban(
-        pattern: #"\bAuthorization\(|\.authorization\b|\b(Drive|Object)Access\(|\.asSystem\b"#,
+        pattern: #"\bAuthorization\(|\.authori(zation|ty)\b|\b(Drive|Object)Access\(|\.asSystem\b"#
+            + #"|\.clusterOperator\b"#,
         reason: "an API gets its services from Gateway.authorize", onlyIn: apiFolders),
     Ban(
         pattern: #"\b[lL]ease|\.cacheNode\b|CacheHeader|CacheRoute"#,
         reason: "the router decides about leases and cache nodes",
         // It reports on the cluster's nodes.
         allowedIn: ["Sources/Edge/FilesAPI/Users/ClusterOperations.swift"], onlyIn: apiFolders),
+    Ban(
+        pattern: #"@_spi\(Unrestricted\) import"#, reason: "use ReadPermission or ClusterView",
+        allowedIn: [
+            "Sources/Edge/DriveAccess/ReadPermission.swift",
+            "Sources/Edge/Gateway/ClusterView.swift", "Sources/Testing/",
+        ]),
     Ban(pattern: #"@testable"#, reason: "tests see what `package` shows"),
     Ban(
         pattern: #"@_spi\(Testing\) import"#, reason: "only its owner may change that state",

@@ -116,7 +116,7 @@ extension DriveAccess {
             }
             guard let object = found.object else { continue }
             do {
-                _ = try await self.transfer(object, from: source.drive, as: upload, on: loop)
+                _ = try await self.transfer(object, of: source, as: upload, on: loop)
             } catch {
                 // An import evicts nothing from the target. The older versions stay with the
                 // source.
@@ -218,20 +218,29 @@ extension DriveAccess {
         if !copy.isMove { upload.details.author = nil }
         upload.createsParents = copy.createsParents
         upload.precondition = copy.precondition
-        return try await self.transfer(object, from: copy.sourceDrive, as: upload, on: loop)
+        let source = DriveItem(found.item.number, in: copy.sourceDrive)
+        return try await self.transfer(object, of: source, as: upload, on: loop)
     }
 
     /// Copies content to another drive, re-encrypting it with that drive's key.
+    ///
+    /// - Throws: A `Denial` if the uploader loses access to the source, or it is quarantined.
     private func transfer(
-        _ object: FoundObject, from drive: BucketName, as upload: Upload, on loop: any EventLoop
+        _ object: FoundObject, of source: DriveItem, as upload: Upload, on loop: any EventLoop
     ) async throws -> LocatedItem {
         var upload = upload
         upload.attributes = object.head.attributes
         // With a declared size, a body that ends early fails instead of becoming a shorter file.
         upload.declared.sizeBytes = object.head.size
-        let body = ObjectBody(
-            try await self.objects.read(
-                object, in: drive, on: loop, deadline: self.stepDeadline))
-        return try await self.store(body, upload, on: loop, deadline: self.stepDeadline)
+        let permission = ReadPermission(
+            toRead: ItemPath(from: source.number), version: object.head.version, in: source.drive,
+            for: upload.subject, self, ending: .readers, on: loop)
+        let body = ObjectBody(try await permission.open(object))
+        do {
+            return try await self.store(body, upload, on: loop, deadline: self.stepDeadline)
+        } catch Denial.revoked(.quarantined(let verdict)) {
+            // A folder's copy goes on without this file.
+            throw Denial.quarantined(verdict)
+        }
     }
 }

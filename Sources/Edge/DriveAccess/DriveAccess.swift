@@ -77,6 +77,7 @@ package final class DriveAccess: Sendable {
     /// The instance for work that outlives a request or is shared between requests. No
     /// authorization limits it.
     var asSystem: DriveAccess { self.shared ?? self }
+    var authority: Authority { self.objects.metadata.authority }
 
     /// The deadline for a step of a long operation, such as one file of a copy, that starts now.
     var stepDeadline: Instant { self.environment.now + Self.stepTimeout }
@@ -242,7 +243,7 @@ package final class DriveAccess: Sendable {
             isOwn || isInline
             ? nil
             : self.requireWritePermission(at: upload.path, in: upload.drive, for: upload.subject)
-        defer { self.objects.metadata.authorization?.release(permission) }
+        defer { self.authority.release(permission) }
         let outcome: DriveOutcome
         do {
             outcome = try await self.store(
@@ -356,29 +357,6 @@ package final class DriveAccess: Sendable {
 
     // MARK: Revoking transfers in progress (see `Authorization`)
 
-    /// Requires that the subject can see an item for as long as the request runs.
-    ///
-    /// - Parameter version: The version that is being read, whose quarantine ends the request too.
-    ///   It is `nil` for a folder.
-    package func requireReadPermission(
-        to item: DriveItem, version: VersionID?, for subject: Subject
-    ) {
-        self.require(of: subject) { drives, subject, deadline in
-            let drive = drives.drive(item.drive, for: subject, deadline: deadline)
-            let path = ItemPath(from: item.number)
-            var found = try await drive.find(path)
-            if let version, version != found.item.file?.head.version {
-                do {
-                    found = try await drive.find(path, version: version)
-                } catch DriveRefusal.noSuchItem {
-                    // A download continues if its file is replaced, even if its version is gone.
-                    return
-                }
-            }
-            try found.scan?.requireReadable()
-        }
-    }
-
     /// Requires that the subject may write a file that is neither in the trash nor infected, now
     /// and for as long as the request runs. Returns the file.
     package func requireEditing(_ file: DriveItem, by subject: Subject, deadline: Instant)
@@ -417,16 +395,21 @@ package final class DriveAccess: Sendable {
         }
     }
 
-    /// Adds a check to the request's authorization, which gets the subject with their current
-    /// teams. If the drive refuses one of its queries, the permission counts as revoked.
+    /// Adds a check to the request's authorization.
     @discardableResult
     func require(
-        of subject: Subject,
-        _ check: @escaping @Sendable (DriveAccess, Subject, Instant) async throws -> Void
+        of subject: Subject, _ check: @escaping ReadPermission.Check
     ) -> Authorization.Requirement? {
+        self.authority.require(self.check(of: subject, check))
+    }
+
+    /// Returns a check that gets the subject with their current teams. If the drive refuses one of
+    /// its queries, the permission counts as revoked.
+    func check(of subject: Subject, _ check: @escaping ReadPermission.Check) -> Authorization.Check
+    {
         let drives = self.asSystem
         let live = LiveSubject(subject, drives)
-        return self.objects.metadata.authorization?.require { lookups in
+        return { lookups in
             try await check(
                 drives, try await live.current(deadline: lookups.deadline), lookups.deadline)
         }

@@ -34,7 +34,7 @@ extension DriveHandle {
         self.access.reads.note(found.item, in: self.name, by: self.subject, on: loop)
         let size = min(Int(clamping: object.head.size), PlainText.maxBytes)
         try await memory.reserve(forDocumentOf: Self.memoryPerTextByte * size, growth: 0)
-        let reader = try await self.read(object, on: loop)
+        let reader = try await self.read(object, of: found.item, on: loop)
         let bytes = try await reader.collect(0..<UInt64(PlainText.maxBytes))
         let isComplete = UInt64(bytes.count) == object.head.size
         var chosen = current.details.encoding

@@ -48,10 +48,34 @@ package struct DriveHandle {
         try await self.access.open(self.name, deadline: self.deadline())
     }
 
-    /// Opens content that `find` has returned.
-    package func read(_ object: FoundObject, on loop: any EventLoop) async throws -> ObjectReader {
-        try await self.access.objects.read(
-            object, in: self.name, on: loop, deadline: self.deadline())
+    /// Returns the permission to open an item that was just found, and what is derived from it. The
+    /// request ends when the user loses it.
+    ///
+    /// - Parameter version: The version that is read, or `nil` for the current one or a folder.
+    package func permission(
+        toRead path: ItemPath, version: VersionID?, on loop: any EventLoop
+    ) -> ReadPermission {
+        ReadPermission(
+            toRead: path, version: version, in: self.name, for: self.subject, self.access, on: loop)
+    }
+
+    /// Opens content that `find` has returned with `item`, under such a permission.
+    package func read(
+        _ object: FoundObject, of item: Item, on loop: any EventLoop
+    ) async throws -> ObjectReader {
+        let path = ItemPath(from: item.number)
+        return try await self.permission(toRead: path, version: object.head.version, on: loop)
+            .open(object)
+    }
+
+    /// Returns the block hashes that are recorded for content, even if virus scanning withholds it.
+    /// They serve to confirm what its uploader has sent.
+    package func recordedHashes(
+        of object: FoundObject, on loop: any EventLoop
+    ) async throws -> [[UInt8]] {
+        let reader = try await ReadPermission(forSystemIn: self.name, self.access, on: loop)
+            .open(object.ignoringVerdict)
+        return try await FileBlocks(reader, forClients: true).recordedHashes()
     }
 
     /// Returns the drive's quota and usage, and the user's role in it.

@@ -58,14 +58,8 @@ package struct DriveObjects: ObjectStore {
                     head: head, content: .inline([]), slices: self.objects.slices, loop: loop)
             }
             self.drives.reads.note(found.item, in: drive.name, by: drive.subject, on: loop)
-            if found.scan != nil {
-                self.drives.requireReadPermission(
-                    to: DriveItem(found.item.number, in: drive.name), version: head.version,
-                    for: drive.subject)
-            }
-            return try await self.objects.read(
-                FoundObject(head, found.object?.manifest), in: drive.name, on: loop,
-                deadline: deadline)
+            return try await drive.read(
+                FoundObject(head, found.object?.manifest), of: found.item, on: loop)
         }
     }
 

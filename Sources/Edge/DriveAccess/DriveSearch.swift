@@ -74,7 +74,8 @@ package struct DriveSearch: Sendable {
         let words = WordQuery(self.options.text)
         guard self.options.order == .relevance, !words.terms.isEmpty else { return }
         try await memory.reserve(forDocumentOf: Snippets.memoryBytes, growth: 0)
-        self.snippets = Snippets(words: words, drives: self.drives, loop: loop)
+        self.snippets = Snippets(
+            words: words, subject: self.subject, drives: self.drives, loop: loop)
     }
 
     /// Searches below one folder.
@@ -86,7 +87,7 @@ package struct DriveSearch: Sendable {
             self.options, below: [folder.number], in: folder.drive, for: self.subject)
         let answer = try await self.answer(query, deadline)
         page.add(answer, of: folder.drive, limit: self.limit)
-        return await self.checkingCandidates(of: page, deadline)
+        return await self.checkingCandidates(of: page)
     }
 
     /// Searches the user's own drive, their teams' drives, and the shares that they have accepted.
@@ -163,7 +164,7 @@ package struct DriveSearch: Sendable {
             return page
         }
         if let failure = page.failure, page.results.isEmpty { throw failure }
-        return await self.checkingCandidates(of: page, deadline)
+        return await self.checkingCandidates(of: page)
     }
 
     private var emptyPage: Page {
@@ -173,10 +174,10 @@ package struct DriveSearch: Sendable {
     }
 
     /// Keeps the candidates whose text matches. The page ends with the last one that was checked.
-    private func checkingCandidates(of page: Page, _ deadline: Instant) async -> Page {
+    private func checkingCandidates(of page: Page) async -> Page {
         let candidates = page.results.filter { $0.text != nil }
         guard let snippets, !candidates.isEmpty else { return page }
-        let checked = await snippets.check(candidates, deadline: deadline)
+        let checked = await snippets.check(candidates)
         var page = page
         page.results.removeAll { $0.text != nil }
         if checked.count < candidates.count { page.next = candidates[checked.count - 1].position }

@@ -56,7 +56,9 @@ package final class LiveSubject: Sendable {
 
     /// Ends the request, if there is one, with a reason that the drive's refusal can't carry.
     private func refuse() -> DriveRefusal {
-        self.metadata.authorization?.revoke(.userInactive)
+        if case .request(let authorization) = self.metadata.authority {
+            authorization.revoke(.userInactive)
+        }
         return .forbidden
     }
 }

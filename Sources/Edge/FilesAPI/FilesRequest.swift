@@ -94,7 +94,7 @@ struct FilesRequest: DriveRequest {
         return parameters
     }
 
-    var cluster: ClusterClient { self.drives.objects.metadata.cluster }
+    var cluster: ClusterView { ClusterView(self.drives) }
     var uploads: FileUploads { FileUploads(self.drives) }
 
     // MARK: Reading from drives

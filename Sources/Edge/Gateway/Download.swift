@@ -26,11 +26,10 @@ package struct Download {
 extension Download {
     /// Creates the download of a version in a drive, whose head and manifest are known.
     package init(
-        _ version: FoundObject, in drive: BucketName, of access: ObjectAccess,
-        as response: ObjectResponse
+        _ version: FoundObject, under permission: ReadPermission, as response: ObjectResponse
     ) {
-        self.init(head: version.head, response: response) {
-            try await access.read(version, in: drive, on: $0.loop, deadline: $0.deadline)
+        self.init(head: version.head, response: response) { _ in
+            try await permission.open(version)
         }
     }
 

@@ -38,7 +38,7 @@ extension DriveRequest {
         try await exchange.memory.reserve(
             forDocumentOf: 0, growth: 0, bufferBytes: Self.memoryPerOpenedByte * size)
         func read(_ object: FoundObject) async throws -> [UInt8] {
-            let reader = try await drive.read(object, on: exchange.loop)
+            let reader = try await drive.read(object, of: edited.file.item, on: exchange.loop)
             return try await reader.collect(0..<object.head.size)
         }
         func base64(_ bytes: [UInt8]) async -> String {

@@ -64,11 +64,10 @@ package enum FileResponse {
             response.overrides.append(
                 ObjectHeader(name: "cache-control", value: "private, no-cache"))
         }
-        drives.requireReadPermission(
-            to: DriveItem(found.item.number, in: drive), version: head.version, for: subject)
+        let permission = try request.drive(drive).permission(
+            toRead: ItemPath(from: found.item.number), version: head.version, on: exchange.loop)
         head = head.with(tag, modified: modified).named(found.item.name)
-        var download = Download(
-            FoundObject(head, object.manifest), in: drive, of: drives.objects, as: response)
+        var download = Download(FoundObject(head, object.manifest), under: permission, as: response)
         // Later requests may be served from a lease, which calls only `audit`.
         let (link, traffic) = (isDownload ? subject.link : nil, drives.traffic)
         download.audit = { address, count, loop in
@@ -121,7 +120,9 @@ package enum FileResponse {
         }
         // A thumbnail that is due to be replaced has a `Cache-Control` of its own.
         let response = ObjectResponse(maxAge: version == nil ? maxAge : 365 * 86_400)
-        return Download(thumbnail, in: drive, of: request.drives.objects, as: response)
+        let permission = try request.drive(drive).permission(
+            toRead: path, version: version, on: request.exchange.loop)
+        return Download(thumbnail, under: permission, as: response)
     }
 }
 

@@ -18,8 +18,6 @@ package enum FolderResponse {
         for subject: Subject, _ drives: DriveAccess, to exchange: APIExchange
     ) async throws {
         drives.reads.note(folder.item, in: drive, by: subject, on: exchange.loop)
-        drives.requireReadPermission(
-            to: DriveItem(folder.item.number, in: drive), version: nil, for: subject)
         let name = folder.item.displayName(in: drive)
         let prepared = try await ZipDownload.prepare(
             folder, only: only, named: name, in: drive, for: subject, drives, exchange.memory,
@@ -84,8 +82,6 @@ package enum FolderResponse {
         to exchange: APIExchange
     ) async throws {
         drives.reads.note(folder.item, in: drive, by: subject, on: exchange.loop)
-        drives.requireReadPermission(
-            to: DriveItem(folder.item.number, in: drive), version: nil, for: subject)
         let name = folder.item.displayName(in: drive)
         var headers = self.headers("application/x-tar", "\(name).tar", exchange)
         headers.addChecked("Vary", "Accept-Encoding")

@@ -28,7 +28,7 @@ package final class Gateway: Sendable {
     package let buckets: BucketAuthorizer
 
     package var environment: any Environment { self.drives.environment }
-    package var cluster: ClusterClient { self.drives.objects.metadata.cluster }
+    package var cluster: ClusterView { ClusterView(self.drives) }
 
     /// - Parameter maxPublicCache: The longest time for which a link may allow public caching.
     package init(

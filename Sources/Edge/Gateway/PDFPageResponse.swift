@@ -36,9 +36,9 @@ package enum PDFPageResponse {
         guard number > 0 || isWhole || isGrid || isMail || page == "count" else { throw noSuchPage }
         guard file.head.size > 0 else { throw missing("This file is empty") }
         drives.reads.note(found.item, in: drive, by: subject, on: exchange.loop)
-        // This refuses nothing now. It ends the request if access is revoked while it runs.
-        drives.requireReadPermission(
-            to: DriveItem(found.item.number, in: drive), version: file.head.version, for: subject)
+        let permission = drives.drive(drive, for: subject, deadline: exchange.deadline).permission(
+            toRead: ItemPath(from: found.item.number), version: file.head.version, on: exchange.loop
+        )
         var headers = exchange.makeHeaders()
         headers.add(etag: etag)
         headers.addChecked("Cache-Control", "private, no-cache")
@@ -54,7 +54,7 @@ package enum PDFPageResponse {
                     of: file, in: drive, drives, on: loop, startingBy: start)
                 var response = ObjectResponse(maxAge: 0)
                 (response.policy, response.mayCompress) = (.noScripts, true)
-                var download = Download(grid, in: drive, of: drives.objects, as: response)
+                var download = Download(grid, under: permission, as: response)
                 // This read is noted above. The recorder is for those that a cache serves later.
                 download.audit = drives.reads.recorder(of: found.item, in: drive, by: subject)
                 return download
@@ -64,14 +64,14 @@ package enum PDFPageResponse {
             }
         } catch let reason as DecodeError { throw missing(reason.message) }
         if isMail {
-            guard let text = try await Self.text(ofMail: file, in: drive, drives, exchange) else {
+            guard let text = try await Self.text(ofMail: file, permission, drives, exchange) else {
                 throw missing("This file isn't a mail")
             }
             headers.addChecked("Content-Type", "text/plain; charset=utf-8")
             await exchange.respond(.ok, headers, body: text)
         } else {
             let page = isWhole ? nil : number
-            try await Self.respond(with: page, of: file, in: drive, drives, headers, exchange)
+            try await Self.respond(with: page, of: file, permission, drives, headers, exchange)
         }
         return nil
     }
@@ -84,20 +84,21 @@ package enum PDFPageResponse {
 
     /// Responds with a page of a PDF, with only their count for page 0, or for `nil` with the PDF.
     private static func respond(
-        with number: UInt32?, of file: FoundObject, in drive: BucketName, _ drives: DriveAccess,
+        with number: UInt32?, of file: FoundObject, _ permission: ReadPermission,
+        _ drives: DriveAccess,
         _ common: HeaderBlock, _ exchange: APIExchange
     ) async throws {
         var headers = common
         guard let number else {
-            let reader = try await drives.objects.read(
-                file, in: drive, on: exchange.loop, deadline: exchange.deadline)
+            let reader = try await permission.open(file)
             headers.addChecked("Content-Type", "application/pdf")
             return try await exchange.stream(.ok, headers, lengthBytes: file.head.size, as: nil) {
                 try await reader.next()
             }
         }
         let page = try await PDFPage.render(
-            number, of: file, in: drive, drives, on: exchange.loop, startingBy: exchange.deadline)
+            number, of: file, under: permission, drives, on: exchange.loop,
+            startingBy: exchange.deadline)
         switch page {
         case .rendered(let jpeg, let count):
             headers.addChecked("Content-Type", "image/jpeg")
@@ -116,12 +117,11 @@ package enum PDFPageResponse {
 
     /// Renders the first `PlainText.maxBytes` of a saved mail. Returns `nil` for binary content.
     private static func text(
-        ofMail file: FoundObject, in drive: BucketName, _ drives: DriveAccess,
+        ofMail file: FoundObject, _ permission: ReadPermission, _ drives: DriveAccess,
         _ exchange: APIExchange
     ) async throws -> [UInt8]? {
         try await exchange.memory.reserve(forDocumentOf: Self.mailMemoryBytes, growth: 0)
-        let reader = try await drives.objects.read(
-            file, in: drive, on: exchange.loop, deadline: exchange.deadline)
+        let reader = try await permission.open(file)
         let bytes = try await reader.collect(0..<UInt64(PlainText.maxBytes))
         let isComplete = UInt64(bytes.count) == file.head.size
         return await drives.environment.blocking(.compute) {

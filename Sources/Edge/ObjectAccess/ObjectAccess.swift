@@ -55,7 +55,8 @@ package final class ObjectAccess: ObjectStore {
     /// Derives an instance for one request. It commits nothing once the authorization is revoked.
     package init(_ access: ObjectAccess, authorization: Authorization) {
         self.environment = access.environment
-        self.metadata = Metadata(cluster: access.metadata.cluster, authorization: authorization)
+        self.metadata = Metadata(
+            cluster: access.metadata.cluster, authority: .request(authorization))
         self.counters = access.counters
         // The copies share the caches and budgets, but send their commands under the authorization.
         var bodies = access.bodies

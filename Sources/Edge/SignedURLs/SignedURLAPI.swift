@@ -40,7 +40,7 @@ package final class SignedURLAPI: EdgeAPI {
     let verifiedSignatures = VerifiedSignatures()
 
     var environment: any Environment { self.gateway.environment }
-    var cluster: ClusterClient { self.gateway.cluster }
+    var cluster: ClusterView { self.gateway.cluster }
     var urls: SignedURLAuthenticator { self.gateway.urls }
 
     package init(_ gateway: Gateway, scopes: SignedURLScopes) {

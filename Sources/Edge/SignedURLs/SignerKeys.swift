@@ -33,7 +33,7 @@ struct Signer: Sendable {
     private enum Name { case all }
 
     private let environment: any Environment
-    private let cluster: ClusterClient
+    private let cluster: ClusterView
     private let cache = TTLCache<Name, Signers>(
         lifetime: SignerKeys.lifetime, maxStaleAge: SignerKeys.maxStaleAge,
         maxEntries: 1)

@@ -75,7 +75,7 @@ package struct HashChecker {
                     let version = file.head.version
                     let found = try await self.handle.find(path, version: version, withBytes: true)
                     guard let object = found.object else { continue }
-                    violations += try await self.wrongHashes(of: file, object).map {
+                    violations += try await self.wrongHashes(of: file, object, item).map {
                         "\($0) doesn't match the bytes of \(item.name) in \(self.drive), "
                             + "version \(version)"
                     }
@@ -115,8 +115,10 @@ package struct HashChecker {
     }
 
     /// Returns the names of a version's wrong hashes.
-    private func wrongHashes(of file: StoredFile, _ object: FoundObject) async throws -> [String] {
-        let reader = try await self.handle.read(object, on: self.loop)
+    private func wrongHashes(
+        of file: StoredFile, _ object: FoundObject, _ item: Item
+    ) async throws -> [String] {
+        let reader = try await self.handle.read(object, of: item, on: self.loop)
         let bytes = try await reader.collect(0..<file.head.size)
         var wrong: [String] = []
         func compare(_ name: String, _ stored: [UInt8]?, _ actual: @autoclosure () -> [UInt8]) {

@@ -5,7 +5,7 @@ import DriveAccess
 import Formats
 import IORuntime
 import Node
-import ObjectAccess
+@_spi(Unrestricted) import ObjectAccess
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime

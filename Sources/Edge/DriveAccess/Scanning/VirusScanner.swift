@@ -109,8 +109,8 @@ package final class VirusScanner: Sendable {
         _ object: FoundObject, in drive: BucketName, at address: String, on loop: any EventLoop
     ) async throws -> ScanVerdict {
         guard object.head.size <= Self.maxBytes else { return .notScanned(.tooLarge) }
-        let reader = try await self.drives.objects.read(
-            object, in: drive, on: loop, deadline: self.drives.stepDeadline)
+        let reader = try await ReadPermission(forSystemIn: drive, self.drives, on: loop)
+            .open(object)
         reader.mayStore = false
         let clamd = Clamd(address: address, environment: self.drives.environment, loop: loop)
         let reply = try await clamd.scan(timeout: Self.scanTimeout) { try await reader.next() }

@@ -15,15 +15,14 @@ struct Snippets: Sendable {
     private static let pageTime: Duration = .seconds(1)
 
     let words: WordQuery
+    let subject: Subject
     let drives: DriveAccess
     let loop: any EventLoop
 
     /// Checks the first candidate, and as many of the next ones as the limits allow.
     ///
     /// - Returns: For each of those, its snippet, or `nil` if it doesn't match.
-    func check(
-        _ candidates: [SearchResult], deadline: Instant
-    ) async -> [Result<[String]?, any Error>] {
+    func check(_ candidates: [SearchResult]) async -> [Result<[String]?, any Error>] {
         let end = self.drives.environment.now + Self.pageTime
         var checked: [Result<[String]?, any Error>] = []
         var bytesLeft = Self.pageBytes
@@ -36,7 +35,7 @@ struct Snippets: Sendable {
                 batchBytes += size
             }
             let snippets = await batch.concurrentResults { (candidate) async throws -> [String]? in
-                try await self.snippet(of: candidate, deadline)
+                try await self.snippet(of: candidate)
             }
             checked += snippets
             bytesLeft -= batchBytes
@@ -45,11 +44,13 @@ struct Snippets: Sendable {
         return checked
     }
 
-    private func snippet(of candidate: SearchResult, _ deadline: Instant) async throws -> [String]?
-    {
+    private func snippet(of candidate: SearchResult) async throws -> [String]? {
         guard let text = candidate.text else { return nil }
-        let reader = try await self.drives.objects.read(
-            text, in: candidate.position.drive, on: self.loop, deadline: deadline)
+        let reader = try await ReadPermission(
+            toRead: ItemPath(from: candidate.located.item.number), version: nil,
+            in: candidate.position.drive, for: self.subject, self.drives, ending: .readers,
+            on: self.loop
+        ).open(text)
         reader.mayStore = false
         let bytes = try await reader.collect(0..<UInt64(PlainText.maxBytes))
         let isComplete = UInt64(bytes.count) == text.head.size

@@ -43,7 +43,8 @@ enum TextIndexing {
         var start: [UInt8] = []
         if format.text == .plain {
             try await Self.reserve(memory, forTextOf: Int(clamping: file.head.size))
-            let reader = try await drive.read(file, on: loop)
+            let reader = try await ReadPermission(forSystemIn: item.drive, drives, on: loop)
+                .open(file)
             reader.mayStore = false
             start = try await reader.collect(0..<UInt64(PlainText.maxBytes))
             // The result outlives the name, and programs save documents under temporary names.

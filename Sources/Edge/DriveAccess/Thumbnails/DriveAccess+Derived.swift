@@ -44,8 +44,8 @@ extension DriveAccess {
                 // outputs.
                 let began = loop.now
                 defer { shared.release(permit, after: loop.now - began) }
-                let reader = try await shared.objects.read(
-                    source, in: drive, on: loop, deadline: shared.objects.callDeadline)
+                let reader = try await ReadPermission(forSystemIn: drive, shared, on: loop)
+                    .open(source)
                 let result = try await shared.thumbnails.perform(job, on: reader, in: drive)
                 if let error = result.error, error.failure == nil { throw error }
                 var derived = DerivedContent()

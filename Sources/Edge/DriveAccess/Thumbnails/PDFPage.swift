@@ -21,8 +21,8 @@ package enum PDFPage {
     ///   - number: The page, counting from 1. With 0, the pages are only counted.
     ///   - deadline: How long to wait for a process.
     package static func render(
-        _ number: UInt32, of file: FoundObject, in drive: BucketName, _ drives: DriveAccess,
-        on loop: any EventLoop, startingBy deadline: Instant
+        _ number: UInt32, of file: FoundObject, under permission: ReadPermission,
+        _ drives: DriveAccess, on loop: any EventLoop, startingBy deadline: Instant
     ) async throws -> PDFPage {
         guard file.head.size <= drives.thumbnails.maxFileBytes else { return .tooLarge }
         let permits = drives.thumbnails.permits
@@ -31,8 +31,7 @@ package enum PDFPage {
         }
         let began = loop.now
         defer { permits.release(permit, charging: Int((loop.now - began) / .milliseconds(1))) }
-        let reader = try await drives.objects.read(
-            file, in: drive, on: loop, deadline: drives.objects.callDeadline)
+        let reader = try await permission.open(file)
         let start = try await reader.collect(0..<1_024)
         let decoder = FileSignatures.decoder(for: start, named: nil)
         let isImage = decoder == .image || decoder == .heif
@@ -40,7 +39,7 @@ package enum PDFPage {
             return .unreadable
         }
         let outcome = try await drives.thumbnails.run(
-            ["page", "\(number)"], on: [0..<file.head.size], of: reader, in: drive,
+            ["page", "\(number)"], on: [0..<file.head.size], of: reader, in: permission.drive,
             outputBytes: Self.outputBytes, timeout: Self.timeout)
         switch outcome?.result ?? .invalidInput {
         case .done(let records):

@@ -56,8 +56,7 @@ extension DriveAccess {
             if case .missing = found { return true } else { return false }
         } work: { [source] permit in
             let began = loop.now
-            let reader = try await self.objects.read(
-                source, in: drive, on: loop, deadline: self.objects.callDeadline)
+            let reader = try await ReadPermission(forSystemIn: drive, self, on: loop).open(source)
             let result = try await self.thumbnails.decode(
                 reader, named: format.decoder, wantsDetails: isAhead, in: drive)
             self.release(permit, after: loop.now - began)

@@ -27,7 +27,7 @@ final class ArchivePermission {
     ///
     /// - Throws: A `Denial` if one of them can't be read.
     func cover(_ files: [ContentsQuery.File]) async throws {
-        let (drive, authorization) = (self.drive, self.drives.objects.metadata.authorization)
+        let drive = self.drive
         // No file can leave the view of its owner, except by a verdict.
         let isOwner = drive == self.subject.user.drive && self.subject.scope?.item == nil
         if isOwner, files.allSatisfy({ $0.version == nil }) { return }
@@ -44,7 +44,7 @@ final class ArchivePermission {
                 if item.item.file?.head.version == file.version { try item.scan?.requireReadable() }
             }
         }
-        authorization?.release(self.requirement.take())
+        self.drives.authority.release(self.requirement.take())
         guard !files.isEmpty else { return }
         // The listing has checked these files. While it is younger than the interval between two
         // checks of a running request, another query would gain nothing.

@@ -39,7 +39,7 @@ package final class FileFetch {
     private let drive: BucketName
     private let subject: LiveSubject
     /// The check that the files of the current page are still readable.
-    private var permission: Authorization.Requirement?
+    private var permission: ReadPermission?
     private let loop: any EventLoop
     private var waiting: ArraySlice<File>
     private var found: ArraySlice<Found> = []
@@ -65,32 +65,29 @@ package final class FileFetch {
         self.streamed = nil
         if let part = self.ready.popFirst() { return part }
         if self.found.isEmpty, !self.waiting.isEmpty { try await self.lookUpPage() }
-        guard let first = self.found.first else { return nil }
+        guard let first = self.found.first, let permission = self.permission else { return nil }
         if let object = first.object, first.lengthBytes > Self.readAheadBytes {
             self.found.removeFirst()
-            self.streamed = try await RangeReader(
-                object, first.ranges, in: self.drive, self.drives, on: self.loop)
+            self.streamed = try await RangeReader(object, first.ranges, under: permission)
             return .start(object.head, lengthBytes: first.lengthBytes)
         }
-        await self.readAhead()
+        try await self.readAhead(under: permission)
         return self.ready.popFirst()
     }
 
-    private func readAhead() async {
+    private func readAhead(under permission: ReadPermission) async throws {
         var bytes: UInt64 = 0
         let files = self.found.prefix { file in
             bytes += file.lengthBytes
             return bytes <= Self.readAheadBytes
         }
         self.found.removeFirst(files.count)
-        let (drives, drive, loop) = (self.drives, self.drive, self.loop)
-        let known = await drives.objects.read(
-            small: files.map { $0.isWhole ? $0.object : nil }, in: drive, on: loop)
+        let known = try await permission.read(small: files.map { $0.isWhole ? $0.object : nil })
         let others: [Found] = zip(files, known).filter { $0.1 == nil }.map { $0.0 }
         let results = await others.concurrentResults(limit: SmallFiles.maxConcurrency) {
             (file) async throws -> [UInt8] in
             guard let object = file.object else { throw DriveRefusal.noSuchItem }
-            let reader = try await RangeReader(object, file.ranges, in: drive, drives, on: loop)
+            let reader = try await RangeReader(object, file.ranges, under: permission)
             var content: [UInt8] = []
             while let bytes = try await reader.next() { content += bytes }
             return content
@@ -110,7 +107,7 @@ package final class FileFetch {
 
     private func lookUpPage() async throws {
         // The caller may still hold bytes of the previous page, whose check is replaced below.
-        try await self.drives.objects.metadata.authorization?.validate()
+        try await self.drives.authority.validate()
         let deadline = self.drives.stepDeadline
         let subject = try await self.subject.current(deadline: deadline)
         let wanted = self.waiting.prefix(ContentsQuery.maxFiles)
@@ -134,7 +131,8 @@ package final class FileFetch {
         }.filter { $0.content.object.blockingVerdict == nil }
         self.audit(readable, by: subject)
         let checked = readable.map { ContentsQuery.File($0.number, reading: $0.content.object) }
-        self.requireReadPermission(to: checked, for: subject)
+        self.permission?.release()
+        self.permission = self.permission(toRead: checked, for: subject)
     }
 
     /// Records a read of each file, or a single one of their folder if it has several of them. A
@@ -152,11 +150,13 @@ package final class FileFetch {
         }
     }
 
-    private func requireReadPermission(to files: [ContentsQuery.File], for subject: Subject) {
-        guard !files.isEmpty else { return }
+    private func permission(
+        toRead files: [ContentsQuery.File], for subject: Subject
+    ) -> ReadPermission {
         let drive = self.drive
-        self.drives.objects.metadata.authorization?.release(self.permission)
-        self.permission = self.drives.require(of: subject) { drives, subject, deadline in
+        return ReadPermission(in: drive, for: subject, self.drives, on: self.loop) {
+            drives, subject, deadline in
+            guard !files.isEmpty else { return }
             let query = ContentsQuery(files, in: drive, for: subject, withManifests: false)
             let page = try await drives.query(query, deadline: deadline)
             guard page.files.count(where: { $0 != nil }) == files.count else { throw Denial.role }
@@ -171,11 +171,9 @@ private final class RangeReader {
     private var ranges: ArraySlice<Range<UInt64>>
 
     init(
-        _ object: FoundObject, _ ranges: [Range<UInt64>], in drive: BucketName,
-        _ drives: DriveAccess, on loop: any EventLoop
+        _ object: FoundObject, _ ranges: [Range<UInt64>], under permission: ReadPermission
     ) async throws {
-        self.reader = try await drives.objects.read(
-            object, in: drive, on: loop, deadline: drives.stepDeadline)
+        self.reader = try await permission.open(object)
         self.ranges = ranges[...]
         self.reader.restrict(to: 0..<0)
     }

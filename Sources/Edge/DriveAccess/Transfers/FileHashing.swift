@@ -44,7 +44,8 @@ package struct FileHashing: Sendable {
 
         var hasher = ResumableHasher(file, checksContentHash: isCheck)
         let start = hasher.saved.offset
-        let reader = try await drive.read(object, on: loop)
+        let reader = try await ReadPermission(forSystemIn: item.drive, self.drives, on: loop)
+            .open(object)
         reader.mayStore = false
         reader.restrict(to: start..<file.head.size)
         while loop.now < end || hasher.saved.offset == start {

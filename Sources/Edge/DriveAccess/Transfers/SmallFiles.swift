@@ -4,20 +4,28 @@ import ObjectAccess
 import Primitives
 
 /// Reads many small files concurrently, to hide the latency of the stores.
-@Memberwise struct SmallFiles {
+struct SmallFiles {
     static let maxBytes: UInt64 = 64 << 10
     static let maxConcurrency = 32
     /// What an archive needs for the files that are read ahead, and for a page of its listing.
     static let archiveBytes = 4 << 20
 
-    @Label("_") private let drives: DriveAccess
-    @Label("_") private let drive: BucketName
-    @Label("_") private let loop: any EventLoop
-    @Label("for") private let subject: LiveSubject
+    private let drives: DriveAccess
+    private let subject: LiveSubject
+    /// That of the archive's folder. `ArchivePermission` adds the files that are being sent.
+    private let permission: ReadPermission
+
+    init(
+        of folder: Item, in drive: BucketName, for subject: Subject, _ drives: DriveAccess,
+        on loop: any EventLoop
+    ) {
+        (self.drives, self.subject) = (drives, LiveSubject(subject, drives))
+        self.permission = drives.drive(drive, for: subject)
+            .permission(toRead: ItemPath(from: folder.number), version: nil, on: loop)
+    }
 
     func open(_ object: FoundObject) async throws -> ObjectReader {
-        try await self.drives.objects.read(
-            object, in: self.drive, on: self.loop, deadline: self.drives.stepDeadline)
+        try await self.permission.open(object)
     }
 
     /// Returns the entries with their content, which is `nil` for folders and large files.
@@ -58,7 +66,7 @@ import Primitives
         case .version(let path, let version):
             let deadline = self.drives.stepDeadline
             let found = try await self.drives.find(
-                path, version: version, in: self.drive,
+                path, version: version, in: self.permission.drive,
                 for: try await self.subject.current(deadline: deadline), withBytes: true,
                 deadline: deadline)
             if let object = found.object { return object }

@@ -28,10 +28,10 @@ package final class TarDownload {
         try await memory.reserve(SmallFiles.archiveBytes, for: .buffers)
         self.drives = drives
         self.permission = ArchivePermission(in: drive, for: subject, drives)
+        self.small = SmallFiles(of: folder.item, in: drive, for: subject, drives, on: loop)
         let subject = LiveSubject(subject, drives)
         self.walk = DriveWalk(
             folder.item.number, with: folder.item, named: name, in: drive, for: subject, drives)
-        self.small = SmallFiles(drives, drive, loop, for: subject)
     }
 
     /// Returns the next bytes, or `nil` at the end.

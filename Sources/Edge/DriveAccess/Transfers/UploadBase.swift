@@ -38,8 +38,8 @@ package struct UploadBase {
         let file = found.item.file?.head.manifest == object.head.manifest ? found.item.file : nil
         guard file?.details.hashState != .damaged else { return nil }
         self.hasTrustedHashes = file?.hasTrustedHashes ?? false
-        self.reader = try await drives.objects.read(
-            object, in: name.bucket, on: loop, deadline: deadline)
+        self.reader = try await drives.drive(name.bucket, for: subject)
+            .read(object, of: found.item, on: loop)
         self.base = upload.base ?? FileUpload.Base(item, version: object.head.version)
     }
 

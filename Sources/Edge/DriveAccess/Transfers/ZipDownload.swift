@@ -112,8 +112,8 @@ import Wire
         var notesChecksum: UInt32 = 0
         var neededBytes = SmallFiles.archiveBytes
         let permission = ArchivePermission(in: drive, for: subject, drives)
+        let files = SmallFiles(of: folder.item, in: drive, for: subject, drives, on: loop)
         let subject = LiveSubject(subject, drives)
-        let files = SmallFiles(drives, drive, loop, for: subject)
         var walk = DriveWalk(
             folder.item.number, with: folder.item, named: name, in: drive, for: subject, drives)
         var missing = only

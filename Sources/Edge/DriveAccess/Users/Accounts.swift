@@ -31,7 +31,7 @@ package struct Accounts: Sendable {
     package var user: UserName?
     /// The request's authorization, which drops a command whose client has disconnected. The leader
     /// itself checks the permission.
-    private var authorization: Authorization?
+    private var authority = Authority.system
 
     package static let passwordBytes = 8...1_024
     /// The lifetime of an invitation.
@@ -55,7 +55,7 @@ package struct Accounts: Sendable {
         self.init(
             environment: drives.environment, cluster: drives.objects.metadata.cluster,
             passwords: drives.passwords, by: credential, deadline: deadline)
-        self.authorization = drives.objects.metadata.authorization
+        self.authority = drives.authority
     }
 
     var index: ClusterIndex { self.cluster.index(deadline: self.deadline) }
@@ -71,9 +71,11 @@ package struct Accounts: Sendable {
         case .signedInUser(let secret):
             let outcome = try await self.cluster.submit(
                 command, with: secret, audit: audit, deadline: self.deadline
-            ) { [authorization] () throws(ClusterError) in try authorization?.requireClient() }
+            ) { [authority] () throws(ClusterError) in
+                if case .request(let request) = authority { try request.requireClient() }
+            }
             if let outcome {
-                self.authorization?.noteWrite()
+                if case .request(let request) = self.authority { request.noteWrite() }
                 return outcome
             }
         }

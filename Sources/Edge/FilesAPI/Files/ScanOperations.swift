@@ -19,8 +19,9 @@ enum ScanOperations {
             throw Refusal.invalid("verdict", "verdict must be infected or not_scanned")
         }
         let page = try await RequestedPage<ScanFinding, KeySuffix>(request) { after, limit in
-            try await request.cluster.index(deadline: request.deadline).findings(
-                FindingsQuery(isInfected: verdict == "infected", after: after, limit: limit))
+            try await request.cluster.findings(
+                FindingsQuery(isInfected: verdict == "infected", after: after, limit: limit),
+                deadline: request.deadline)
         }
         let findings = page.items.map { finding in
             FindingsDocument.Entry(

@@ -33,10 +33,7 @@ enum SumOperations {
         let loop = request.exchange.loop
         // Sums tell enough about the content to confirm a guess of it.
         request.drives.reads.note(found.item, in: file.drive, by: subject, on: loop)
-        request.drives.requireReadPermission(
-            to: DriveItem(found.item.number, in: file.drive), version: object.head.version,
-            for: subject)
-        let reader = try await request.drive(file.drive).read(object, on: loop)
+        let reader = try await request.drive(file.drive).read(object, of: found.item, on: loop)
         guard let pieceBytes else {
             return try await self.document(hashesOf: reader, from: offset, request)
         }

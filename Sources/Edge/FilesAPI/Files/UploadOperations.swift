@@ -322,9 +322,7 @@ enum UploadOperations {
         let subject = try request.subject
         let base = try await UploadBase(
             of: upload, name, for: subject, request.drives, on: request.exchange.loop)
-        guard let base, let item = upload.base?.item else { throw Refusal.baseGone }
-        request.drives.requireReadPermission(
-            to: DriveItem(item, in: name.bucket), version: base.reader.head.version, for: subject)
+        guard let base, upload.base != nil else { throw Refusal.baseGone }
         return base.reader
     }
 

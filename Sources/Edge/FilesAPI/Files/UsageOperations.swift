@@ -111,8 +111,9 @@ enum UsageOperations {
                 throw Refusal.invalid("account", "account must be the name of a user or team")
             }
             // A user who has inherited a drive has a team's series too.
-            let user = try await request.drives.objects.metadata.cluster.user(
-                name.owner, deadline: request.deadline)
+            let user = try await request.drives.objects.metadata.query(
+                UserQuery(name), deadline: request.deadline
+            ).found
             candidates = user == nil ? [.team(name), .drive(name.drive)] : [.drive(name.drive)]
         }
         var history: UsageHistory?
@@ -132,7 +133,7 @@ enum UsageOperations {
             return nil
         }
         var capacity: ClusterDocument.Capacity?
-        if account == nil, let usable = await HealthMonitor(request.cluster).check().capacity {
+        if account == nil, let usable = await request.cluster.health.check().capacity {
             capacity = ClusterOperations.describe(usable)
         }
         return ClusterUsageDocument(complete: history.isComplete, capacity: capacity, days: days)

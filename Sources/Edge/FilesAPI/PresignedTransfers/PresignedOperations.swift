@@ -153,10 +153,9 @@ enum PresignedOperations {
             of: stored, in: file.drive, deadline: request.deadline)
         // Content that the drive already had may have arrived in other parts than its blocks.
         // An uploader gets this confirmation also while the file waits for its virus scan.
-        if let object = found.object?.ignoringVerdict {
-            let reader = try await request.drives.objects.read(
-                object, in: file.drive, on: request.exchange.loop, deadline: request.deadline)
-            hashes.formUnion(try await FileBlocks(reader, forClients: true).recordedHashes())
+        if let object = found.object {
+            let (drive, loop) = (try request.drive(file.drive), request.exchange.loop)
+            hashes.formUnion(try await drive.recordedHashes(of: object, on: loop))
         }
         return hashes
     }

@@ -56,8 +56,9 @@ enum LinkListOperations {
             }
             return KeySuffix(bytes)
         }
-        return try await request.cluster.index(deadline: request.deadline).shareLinks(
-            ClusterShareLinksQuery(by: creator, after: after, limit: min(limit, Self.maxPage)))
+        return try await request.cluster.shareLinks(
+            ClusterShareLinksQuery(by: creator, after: after, limit: min(limit, Self.maxPage)),
+            deadline: request.deadline)
     }
 
     private static func document(

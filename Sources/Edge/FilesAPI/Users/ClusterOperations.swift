@@ -18,7 +18,7 @@ enum ClusterOperations {
 
     static func get(_ request: FilesRequest) async throws -> ClusterDocument {
         let cluster = request.cluster
-        let status = await HealthMonitor(cluster).check()
+        let status = await cluster.health.check()
         let repairs = status.repairs
         // A store may yet find that it lacks chunks of any group.
         let isChecking = status.nodes.contains {
@@ -59,14 +59,14 @@ enum ClusterOperations {
     /// app's banner must warn an administrator who is doing something else.
     static func getHealth(_ request: FilesRequest) async throws -> DocumentList<HealthDocument> {
         guard request.signedIn?.user.isAdministrator == true else { throw Refusal.notAdministrator }
-        let status = await HealthMonitor(request.cluster).check()
+        let status = await request.cluster.health.check()
         return DocumentList(status.problems.map { self.describe($0.check) })
     }
 
     /// Lists the packages that edges lack, with the number of files that wait for each.
     static func listPackages(_ request: FilesRequest) async throws -> DocumentList<PackageDocument>
     {
-        let awaited = try await MissingPackages(request.cluster).list(by: request.deadline)
+        let awaited = try await request.cluster.missingPackages.list(by: request.deadline)
         let documents = awaited.map { PackageDocument(name: $0.name, files: $0.files) }
         return DocumentList(documents)
     }
@@ -74,7 +74,7 @@ enum ClusterOperations {
     /// Says what is left to set up. Like `getHealth`, it needs no recent sign-in.
     static func getSetup(_ request: FilesRequest) async throws -> SetupDocument {
         guard request.signedIn?.user.isAdministrator == true else { throw Refusal.notAdministrator }
-        let status = await HealthMonitor(request.cluster).check()
+        let status = await request.cluster.health.check()
         let reports = status.nodes.filter(\.isResponding).compactMap(\.report)
         let key = reports.compactMap(\.newestMasterKey).first
         let saved = try await request.accounts.policy().savedMasterKey
@@ -96,12 +96,12 @@ enum ClusterOperations {
 
     /// Names the groups that are down in a 503. The caller's own may be among them, so that they
     /// can't be authenticated, and it therefore says no more than `/readyz` tells anyone.
-    static func explain(_ refusal: Refusal, of head: RequestHead, in cluster: ClusterClient)
+    static func explain(_ refusal: Refusal, of head: RequestHead, in cluster: ClusterView)
         -> Refusal
     {
         guard refusal.status == .unavailable else { return refusal }
         guard head.path.starts(with: Self.path),
-            HealthMonitor(cluster).problems?.contains(where: { $0.check == .noQuorum }) == true
+            cluster.health.problems?.contains(where: { $0.check == .noQuorum }) == true
         else { return refusal.naming(silentGroupsOf: cluster) }
         let check = HealthCheck.noQuorum
         return Refusal(
@@ -124,7 +124,7 @@ enum ClusterOperations {
                 url: url, up: node.isUp)
         }
         let nearest = IPAddress(exchange.clientAddress).flatMap {
-            CacheRoute(for: $0, isSecure: exchange.isSecure, in: cluster).url(for: .signedIn)
+            cluster.cacheRoute(for: $0, isSecure: exchange.isSecure).url(for: .signedIn)
         }
         return EdgesDocument(edges: edges, cacheURL: nearest)
     }

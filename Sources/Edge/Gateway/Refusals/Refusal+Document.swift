@@ -27,7 +27,7 @@ extension Refusal {
     }
 
     /// Returns the refusal with the groups that don't answer, if that is its reason.
-    package func naming(silentGroupsOf cluster: ClusterClient) -> Refusal {
+    package func naming(silentGroupsOf cluster: ClusterView) -> Refusal {
         var refusal = self
         if self.kind == .unavailable { refusal.message += cluster.outageNote }
         return refusal
@@ -36,7 +36,7 @@ extension Refusal {
 
 extension ClusterClient {
     /// Names the groups that this edge can't reach, for the end of a message. It may be empty.
-    package var outageNote: String {
+    var outageNote: String {
         let silent = ([GroupID.system] + self.dataGroups).filter { self.isCutOff(from: $0) }
         return silent.isEmpty ? "" : " (no answer from metadata \(silent.phrase))"
     }

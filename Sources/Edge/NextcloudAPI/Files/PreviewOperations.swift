@@ -43,7 +43,9 @@ enum PreviewOperations {
         }
         var response = ObjectResponse()
         response.overrides = [ObjectHeader(name: "cache-control", value: "private, no-cache")]
-        return Download(thumbnail, in: drive, of: request.drives.objects, as: response)
+        let permission = try request.drive(drive).permission(
+            toRead: path, version: nil, on: request.exchange.loop)
+        return Download(thumbnail, under: permission, as: response)
     }
 
     private static func file(

@@ -15,7 +15,7 @@ struct DeviceNotes: Sendable {
         case syncEngine, placeholders, contents, dialogs
     }
 
-    private let metadata: Metadata
+    private let cluster: ClusterView
     private let drive: BucketName
     private let device: UInt64
 
@@ -29,7 +29,7 @@ struct DeviceNotes: Sendable {
         let address = hasPassword || table == .syncEngine ? "\(request.exchange.clientAddress)" : ""
         let prefix = table == .syncEngine ? "" : "\(table.rawValue)/"
         let name = "\(prefix)\(drive) \(request.user) \(credential) \(address) \(label)"
-        self.metadata = request.drives.objects.metadata
+        self.cluster = ClusterView(request.drives)
         self.drive = drive
         // The client chooses its label, and must not be able to pass for another device.
         self.device = Self.hash(Array(name.utf8))
@@ -49,7 +49,7 @@ struct DeviceNotes: Sendable {
     ) async throws -> SyncNotesPage {
         let request = SyncNotesRequest(
             notes, reading: items, below: ancestors, in: self.drive, of: self.device)
-        return try await self.metadata.cluster.syncNotes(request, deadline: deadline)
+        return try await self.cluster.syncNotes(request, deadline: deadline)
     }
 
     /// Notes this drive's part of a listing.

@@ -4,13 +4,16 @@ import Primitives
 
 /// Sends commands and queries to the metadata groups, under a request's authorization.
 package struct Metadata: Sendable {
-    package let cluster: ClusterClient
-    /// The authorization to confirm before every command, or `nil` for the system's own work.
-    package let authorization: Authorization?
+    let cluster: ClusterClient
+    /// A request's authorization is confirmed before every command.
+    package let authority: Authority
+
+    /// The client itself, which no authorization limits. APIs have a `ClusterView` instead.
+    @_spi(Unrestricted) public var unrestrictedClient: ClusterClient { self.cluster }
 
     /// Returns access for work that no request's authorization limits.
     static func system(_ cluster: ClusterClient) -> Metadata {
-        Metadata(cluster: cluster, authorization: nil)
+        Metadata(cluster: cluster, authority: .system)
     }
 
     /// Submits a command and returns its outcome. The command is dropped if the authorization is
@@ -20,7 +23,7 @@ package struct Metadata: Sendable {
     ///   the command was not applied; `.outcomeUnknown` if it may have been.
     package func submit<C: Command>(_ command: C, deadline: Instant) async throws -> C.Outcome {
         do throws(ClusterError) {
-            guard let authorization = self.authorization else {
+            guard case .request(let authorization) = self.authority else {
                 return try await self.cluster.submit(command, deadline: deadline)
             }
             let outcome = try await self.cluster.submit(command, deadline: deadline) {
@@ -41,7 +44,11 @@ package struct Metadata: Sendable {
         } catch {
             // The closure above can only throw a `ClusterError`, so it reports a revocation as
             // `.unavailable`. Throw the denial instead, or the client would retry.
-            if case .unavailable = error, let denial = self.authorization?.denial { throw denial }
+            if case .unavailable = error, case .request(let authorization) = self.authority,
+                let denial = authorization.denial
+            {
+                throw denial
+            }
             throw AccessError(error)
         }
     }
@@ -52,7 +59,7 @@ package struct Metadata: Sendable {
     /// - Throws: A `Denial` if the authorization was revoked, or `.unavailable` if that is
     ///   unknown or the client has disconnected.
     package func authorizeJob(deadline: Instant) async throws {
-        guard let authorization = self.authorization else { return }
+        guard case .request(let authorization) = self.authority else { return }
         try await authorization.confirm(by: deadline)
         try authorization.requireClient()
         authorization.noteWrite()
@@ -71,7 +78,9 @@ package struct Metadata: Sendable {
         if Q.self == UploadPreflightQuery.self {
             isRefused = isRefused || (result.found as? UploadPreflight)?.refusal != nil
         }
-        if isRefused, query is any SubjectQuery { self.authorization?.noteRefusal(of: query) }
+        if isRefused, query is any SubjectQuery, case .request(let authorization) = self.authority {
+            authorization.noteRefusal(of: query)
+        }
         return result
     }
 

@@ -59,8 +59,9 @@ extension ObjectAccess {
         return try await self.read(found, in: object.name.bucket, on: loop, deadline: deadline)
     }
 
-    /// Opens a version whose head and manifest the caller already has.
-    package func read(
+    /// Opens a version whose head and manifest the caller already has. Nothing checks who may read
+    /// it, so all others open a drive's content through `ReadPermission`.
+    @_spi(Unrestricted) public func read(
         _ version: FoundObject, in bucket: BucketName, on loop: any EventLoop, deadline: Instant
     ) async throws -> ObjectReader {
         let object = try await self.currentObjects.open(version, in: bucket, deadline: deadline)
@@ -71,7 +72,7 @@ extension ObjectAccess {
     ///
     /// - Returns: Each one's content or error, or `nil` if it needs an `ObjectReader`: it has
     ///   several chunks, the disk tier may have it, or memory is low.
-    package func read(
+    @_spi(Unrestricted) public func read(
         small versions: [FoundObject?], in bucket: BucketName, on loop: any EventLoop
     ) async -> [Result<[UInt8], any Error>?] {
         let deadline = self.callDeadline
@@ -148,7 +149,9 @@ extension ObjectAccess {
         case .unknown, .manifest(.inline):
             throw AccessError.broken("version \(head.version) was loaded without its manifest")
         }
-        return ObjectReader(head: head, content: opened, slices: self.slices, loop: loop)
+        let reader = ObjectReader(head: head, content: opened, slices: self.slices, loop: loop)
+        reader.authority = self.metadata.authority
+        return reader
     }
 
     /// Returns the head of a key's current version, without a precomputed `HashedObject`.

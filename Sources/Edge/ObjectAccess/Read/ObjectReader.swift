@@ -53,6 +53,10 @@ package final class ObjectReader {
     /// The tier that served the last slice, or `nil` if it had to be fetched. It is `.memory`
     /// before the first slice, and for inline content.
     package private(set) var tier: CacheTier? = .memory
+    /// That of the services that have opened the reader. `next` fails once it has ended.
+    var authority = Authority.system
+    /// A check that only this reader depends on, which `next` repeats too.
+    @_spi(Unrestricted) public var ownCheck: Authorization?
     let slices: SliceReader
     private let loop: any EventLoop
     /// The unread remainder of the range, as offsets in the object.
@@ -115,13 +119,18 @@ package final class ObjectReader {
     /// Returns the next bytes, or `nil` at the end. The caller must be done with the previous ones.
     ///
     /// - Throws: `.unreadable` if no copy of a chunk can be read or the version was deleted;
-    ///   `OverloadError` if no memory becomes available in time.
+    ///   `OverloadError` if no memory becomes available in time; the errors of
+    ///   `Authorization.validate`.
     package func next() async throws -> ArraySlice<UInt8>? {
         self.lent = nil
         guard !self.rest.isEmpty else {
             self.held.take()
             return nil
         }
+        // Not for the first slice, or the 32 small files that an archive reads at once would each
+        // repeat the request's checks. Its response validates them before it sends a byte.
+        if self.current != nil { try await self.authority.validate() }
+        try await self.ownCheck?.validate()
         var bytes = try await self.fill()
         if let (range, fetch) = self.current {
             // The caller may keep the bytes for long, and an `ArraySlice` retains its whole slice.

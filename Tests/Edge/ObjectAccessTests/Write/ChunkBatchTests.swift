@@ -1,7 +1,7 @@
 import Catalog
 import Cryptography
 import IORuntime
-import ObjectAccess
+@_spi(Unrestricted) import ObjectAccess
 import Primitives
 import TestSupport
 import Testing
