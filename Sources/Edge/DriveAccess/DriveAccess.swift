@@ -385,7 +385,7 @@ package final class DriveAccess: Sendable {
     }
 
     /// Requires that the subject may store files at a path.
-    private func requireWritePermission(
+    func requireWritePermission(
         at path: ItemPath, in drive: BucketName, for subject: Subject
     ) -> Authorization.Requirement? {
         self.require(of: subject) { drives, subject, deadline in

@@ -37,7 +37,7 @@ extension DriveAccess {
         var found = try await self.query(query, deadline: self.stepDeadline)
         if found == .missing {
             let content = ThumbnailDecoder.Content(drive: drive, manifest: manifest, kind: kind)
-            try await shared.decodeOnce(content, on: loop, startingBy: deadline) {
+            try await self.decodeOnce(content, on: loop, startingBy: deadline) {
                 try await shared.query(query, deadline: shared.stepDeadline) == .missing
             } work: { permit in
                 // The permit is held until the output is stored, which bounds the memory of
@@ -103,9 +103,7 @@ extension DriveAccess {
                 hasJoined = true
             }
             if hasJoined, try await !isMissing() { return }
-            guard let permit = await permits.take(1, on: loop, by: deadline) else {
-                throw OverloadError(.thumbnails)
-            }
+            let permit = try await self.takeDecoder(on: loop, by: deadline)
             defer { permits.release(permit) }
             guard decoder.running.withLock({ $0.insert(content).inserted }) else { continue }
             defer { decoder.running.withLock { _ = $0.remove(content) } }
@@ -113,6 +111,21 @@ extension DriveAccess {
             // The result is kept even if the client stops waiting for it.
             return try await TenantContext.current.detached.run { try await work(permit) }
         }
+    }
+
+    /// Waits for a decoder's permit. A thousand requests may wait, and each process may run for a
+    /// minute, so none starts for a user who has lost access meanwhile.
+    func takeDecoder(
+        on loop: any EventLoop, by deadline: Instant
+    ) async throws -> FairBudget.Permit {
+        guard let permit = await self.thumbnails.permits.take(1, on: loop, by: deadline) else {
+            throw OverloadError(.thumbnails)
+        }
+        do { try await self.authority.validate() } catch {
+            self.thumbnails.permits.release(permit)
+            throw error
+        }
+        return permit
     }
 
     /// Releases a decoder's permit, and charges its time to the tenant.

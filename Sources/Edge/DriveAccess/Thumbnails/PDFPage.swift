@@ -25,12 +25,9 @@ package enum PDFPage {
         _ drives: DriveAccess, on loop: any EventLoop, startingBy deadline: Instant
     ) async throws -> PDFPage {
         guard file.head.size <= drives.thumbnails.maxFileBytes else { return .tooLarge }
-        let permits = drives.thumbnails.permits
-        guard let permit = await permits.take(1, on: loop, by: deadline) else {
-            throw OverloadError(.thumbnails)
-        }
+        let permit = try await drives.takeDecoder(on: loop, by: deadline)
         let began = loop.now
-        defer { permits.release(permit, charging: Int((loop.now - began) / .milliseconds(1))) }
+        defer { drives.release(permit, after: loop.now - began) }
         let reader = try await permission.open(file)
         let start = try await reader.collect(0..<1_024)
         let decoder = FileSignatures.decoder(for: start, named: nil)

@@ -33,7 +33,8 @@ extension DriveAccess {
         of file: FoundObject, _ query: ThumbnailQuery, isAhead: Bool, on loop: any EventLoop,
         startingBy deadline: Instant
     ) async throws {
-        let drive = query.drive
+        // The result is stored for all readers, even if this one leaves.
+        let (drive, shared) = (query.drive, self.asSystem)
         let format = try await self.find(
             query.path, version: query.version, in: drive, for: query.subject, deadline: deadline
         ).item.format
@@ -46,7 +47,7 @@ extension DriveAccess {
             } catch {
                 guard let reason = error as? DecodeError else { throw error }
                 let result = ThumbnailDecoder.Result(error: reason)
-                return try await self.storeThumbnails(result, of: file, format, query, on: loop)
+                return try await shared.storeThumbnails(result, of: file, format, query, on: loop)
             }
             latestStart = self.stepDeadline
         }
@@ -56,13 +57,13 @@ extension DriveAccess {
             if case .missing = found { return true } else { return false }
         } work: { [source] permit in
             let began = loop.now
-            let reader = try await ReadPermission(forSystemIn: drive, self, on: loop).open(source)
+            let reader = try await ReadPermission(forSystemIn: drive, shared, on: loop).open(source)
             let result = try await self.thumbnails.decode(
                 reader, named: format.decoder, wantsDetails: isAhead, in: drive)
             self.release(permit, after: loop.now - began)
             // A request stores nothing about an unknown format, since the file may be renamed.
             guard result != nil || isAhead else { return }
-            try await self.storeThumbnails(
+            try await shared.storeThumbnails(
                 result ?? ThumbnailDecoder.Result(), of: file, format, query, on: loop)
         }
     }
@@ -116,7 +117,7 @@ extension DriveHandle {
         if case .missing(let file) = found {
             try file.scan?.requireReadable()
             do {
-                try await self.access.asSystem.generateThumbnails(
+                try await self.access.generateThumbnails(
                     of: file, query, isAhead: false, on: loop, startingBy: self.deadline())
             } catch {
                 let reason = error as? DecodeError

@@ -50,7 +50,7 @@ package struct FileHashing: Sendable {
         reader.restrict(to: start..<file.head.size)
         while loop.now < end || hasher.saved.offset == start {
             let (before, began) = (hasher, loop.now)
-            guard let bytes = try await reader.next() else { break }
+            guard let bytes = try await reader.nextCharged() else { break }
             hasher = await self.drives.environment.blocking(.compute) {
                 before.updated(with: bytes)
             }

@@ -200,6 +200,7 @@ package struct FileUploads: Sendable {
         on loop: any EventLoop, deadline: Instant
     ) async throws -> LocatedItem {
         guard upload.isComplete else { throw DriveRefusal.changed }
+        self.requirePermission(for: name, of: subject)
         for _ in 0..<Self.maxCompletions {
             let complete = try await self.completion(
                 of: upload, name, to: path, by: subject, on: loop, deadline: deadline)
@@ -304,6 +305,9 @@ package struct FileUploads: Sendable {
         // Hashing may read gigabytes. The parts count against the quota already.
         target.declared.sizeBytes = nil
         try await self.drives.preflight(for: &target, deadline: self.drives.objects.callDeadline)
+        let permission = self.drives.requireWritePermission(
+            at: target.path, in: drive, for: target.subject)
+        defer { self.drives.authority.release(permission) }
         var details = target.details
         // These parts were all sent. Only a planned upload can reuse any.
         details.hashState = .sound

@@ -68,7 +68,8 @@ package struct UploadParts {
     }
 
     /// Returns the file's hashes. That can take reading 4 GiB, so concurrent and repeated
-    /// completions share the work, also if the first client has timed out.
+    /// completions share the work, also if the first client has timed out. It still runs under that
+    /// request's authorization, which the reader validates, so it ends when its user loses access.
     func hashes(from drives: DriveAccess, on loop: any EventLoop) async throws -> Hashes {
         let version = "\(self.revision) \(ObjectETag.combining(self.kept))"
         let key = SHA256.hash(try self.name.encoded + self.table().encoded + Array(version.utf8))

@@ -168,7 +168,7 @@ import Wire
         if let known { return known.value.reduce(0) { $0 << 8 | UInt32($1) } }
         let reader = try await files.open(object)
         var sum: UInt32 = 0
-        while let bytes = try await reader.next() {
+        while let bytes = try await reader.nextCharged() {
             sum = bytes.withUnsafeBytes { CRC32.of($0, after: sum) }
         }
         return sum

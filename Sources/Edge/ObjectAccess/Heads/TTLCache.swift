@@ -21,7 +21,7 @@ import Synchronization
 /// and generic code is slow across modules unless it is specialized.
 package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     @usableFromInline typealias Outcome = Result<Loaded, any Error>
-    /// Receives `nil` if the loading caller was cancelled. One of the waiters then loads.
+    /// Receives `nil` if the loading caller was cancelled or lost access. A waiter then loads.
     @usableFromInline typealias Waiter = UnsafeContinuation<Outcome?, Never>
 
     @usableFromInline struct Loaded: Sendable {
@@ -208,7 +208,8 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
                     return loaded.use()
                 } catch {
                     self.end(
-                        load, of: key, Self.hasCallerLeft ? nil : .failure(error), startedAt: now)
+                        load, of: key, Self.concernsOnlyCaller(error) ? nil : .failure(error),
+                        startedAt: now)
                     // After a failed refresh, the cached value stays valid for its lifetime.
                     if !bypassCache, let cached = self.valid(key, at: environment.now) {
                         return cached.use()
@@ -331,8 +332,10 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         asSystem ? try await TenantContext.system.run(load) : try await load()
     }
 
-    @usableFromInline static var hasCallerLeft: Bool {
-        Task.isCancelled || TenantContext.current.isAbandoned()
+    /// Returns whether a load has failed because its caller has left or lost access.
+    @usableFromInline static func concernsOnlyCaller(_ error: any Error) -> Bool {
+        if case .revoked? = error as? Denial { return true }
+        return Task.isCancelled || TenantContext.current.isAbandoned()
     }
 
     /// Lets callers use the cached value again after a failed load, up to `maxStaleAge`.

@@ -201,7 +201,7 @@ package final class FileBlocks {
     ) async throws {
         self.reader.restrict(to: range)
         var hasher = PieceHasher(pieceBytes: pieceBytes, kind: crc)
-        while let bytes = try await self.reader.next() {
+        while let bytes = try await self.reader.nextCharged() {
             let (before, isLast) = (hasher, self.reader.remainingBytes == 0)
             let (after, pieces) = await self.reader.slices.environment.blocking(.compute) {
                 () -> (PieceHasher, [Piece]) in

@@ -123,6 +123,8 @@ package final class ObjectReader {
     ///   `Authorization.validate`.
     package func next() async throws -> ArraySlice<UInt8>? {
         self.lent = nil
+        // Also at the end, since the last bytes may have arrived long after the previous check.
+        try await self.ownCheck?.validate()
         guard !self.rest.isEmpty else {
             self.held.take()
             return nil
@@ -130,7 +132,6 @@ package final class ObjectReader {
         // Not for the first slice, or the 32 small files that an archive reads at once would each
         // repeat the request's checks. Its response validates them before it sends a byte.
         if self.current != nil { try await self.authority.validate() }
-        try await self.ownCheck?.validate()
         var bytes = try await self.fill()
         if let (range, fetch) = self.current {
             // The caller may keep the bytes for long, and an `ArraySlice` retains its whole slice.
@@ -150,6 +151,15 @@ package final class ObjectReader {
             }
         }
         self.advance(by: bytes.count)
+        return bytes
+    }
+
+    /// Like `next`, for bytes that the edge hashes or copies instead of sending them. No response
+    /// counts those, so they are charged to the tenant here: a request of 60 KB can cause 4 GiB.
+    package func nextCharged() async throws -> ArraySlice<UInt8>? {
+        guard let bytes = try await self.next() else { return nil }
+        let context = TenantContext.current
+        context.meter?.record(requests: 0, bytes: UInt64(bytes.count), by: context.tenant)
         return bytes
     }
 

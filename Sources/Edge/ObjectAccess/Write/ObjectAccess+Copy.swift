@@ -151,7 +151,7 @@ package final class ObjectBody: BodySource {
     ///
     /// - Throws: The errors of `ObjectReader.next`.
     package func next(upTo limit: Int) async throws -> [UInt8] {
-        if self.rest.isEmpty { self.rest = try await self.reader.next() ?? [] }
+        if self.rest.isEmpty { self.rest = try await self.reader.nextCharged() ?? [] }
         let part = self.rest.prefix(limit)
         self.rest = self.rest.dropFirst(limit)
         return Array(part)
