@@ -8,8 +8,6 @@ import Telemetry
 /// what a new client release needs.
 final class UnknownEndpoints: Sendable {
     private static let maxCount = 1_000
-    /// The number of path segments to log. Later ones contain user and file names.
-    private static let pathWords = 3
     private static let agentBytes = 200
 
     private let logger: Logger
@@ -20,8 +18,7 @@ final class UnknownEndpoints: Sendable {
 
     func note(_ head: RequestHead) {
         let words = head.redactedPath.splitBytes(separator: "/")
-        let isCall = words.first == "ocs"
-        let path = "/" + (isCall ? words[...] : words.prefix(Self.pathWords)).joined(separator: "/")
+        let path = "/" + words.prefix(Self.endpointLength(of: words)).joined(separator: "/")
         let agent = (head.userAgent ?? "").prefix(bytes: Self.agentBytes)
         let hash = StableHash.of("\(head.method) \(path) \(agent)".utf8)
         let isNew = self.known.withLock { known in
@@ -31,5 +28,16 @@ final class UnknownEndpoints: Sendable {
         self.logger.info(
             "sync client requested an unknown endpoint",
             ["method": "\(head.method)", "path": path, "client": agent])
+    }
+
+    /// Returns how many segments name the endpoint. Later ones may be the names of files.
+    private static func endpointLength(of words: [Substring]) -> Int {
+        switch words.first ?? "" {
+        // Such as `/ocs/v2.php/apps/files/api/v1/templates`, or `/ocs/v2.php/apps/weather`.
+        case "ocs": words.dropFirst(4).first == "api" ? 7 : 4
+        case "index.php": 3
+        case "remote.php": words.dropFirst().first == "dav" ? 3 : 2
+        default: 1
+        }
     }
 }

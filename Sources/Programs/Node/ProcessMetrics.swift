@@ -1,3 +1,4 @@
+import EdgeNode
 import Health
 import IORuntime
 import Primitives
@@ -13,7 +14,8 @@ struct ProcessMetrics: Sendable {
         self.startup = startup
         self.started = startup.environment.now
         self.stalls = StallLog(
-            startup.environment, registry: startup.registry, logger: startup.logger)
+            startup.environment, logsAccess: startup.options.edge.logsAccess,
+            registry: startup.registry, logger: startup.logger)
         startup.registry.gauge(
             "holdfast_build_info",
             ["version": NodeOptions.version, "commit": startup.options.commit],

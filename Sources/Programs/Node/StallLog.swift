@@ -16,7 +16,11 @@ final class StallLog: Sendable {
     private let last = Mutex<(loop: String, time: Instant)?>(nil)
 
     /// Starts the watchdog.
-    init(_ environment: any Environment, registry: MetricsRegistry, logger: Logger) {
+    ///
+    /// - Parameter logsAccess: Whether the access log is on. Only then may a line have a path.
+    init(
+        _ environment: any Environment, logsAccess: Bool, registry: MetricsRegistry, logger: Logger
+    ) {
         self.environment = environment
         let count = registry.counter(
             "holdfast_loop_stalls_total",
@@ -25,7 +29,10 @@ final class StallLog: Sendable {
             count.add()
             self.last.withLock { $0 = (stall.loop, environment.now) }
             let request = stall.operation as? HTTPRequest
-            let operation = request.map { "\($0.head.method) \($0.head.redactedPath)" } ?? "-"
+            var operation = request.map { "\($0.head.method)" } ?? "-"
+            if let request, logsAccess || logger.isEnabled(.debug) {
+                operation += " " + request.head.redactedPath
+            }
             logger.warning(
                 "event loop stalled",
                 [

@@ -46,7 +46,7 @@ def test_nodes_whose_only_client_loop_is_stalled_still_vote_store_and_report(tmp
         with stall(eve.at(0), 300), stall(eve.at(1), 300):
             for node in (1, 2):
                 line = logged_stall(cluster, node)
-                assert f"tenant={eve.name}" in line and f"PUT /v1/content/{eve.name}/slow" in line
+                assert f"tenant={eve.name}" in line and "operation=PUT" in line and "/slow" not in line
             content = os.urandom(1_000_000)
             ada.send("PUT", f"content/{ada.name}/file", content, status=201)
             assert ada.send("GET", f"content/{ada.name}/file") == content

@@ -94,7 +94,7 @@ package final class DenialLog: Sendable {
             guard status == .unauthorized || status == .forbidden else { return }
             return self.logger.error(
                 "refusal without a reason",
-                ["request": exchange.id, "path": exchange.head.redactedPath])
+                ["request": exchange.id, "status": status.rawValue])
         }
         let (short, long) = (DenialRecord.maxTextBytes, DenialRecord.maxLongTextBytes)
         var record = self.makeRecord(
@@ -113,12 +113,12 @@ package final class DenialLog: Sendable {
             tenant == Self.unauthenticated
             ? "\(Self.networkPrefix)\(self.hash(ofClient: record) % Self.networkShares))" : tenant
         guard let drives, let target, !target.paths.isEmpty else {
-            return self.add(record, to: share)
+            return self.add(record, of: denial, to: share)
         }
         guard self.take(\.queries, for: share) else {
             // Most 404s hide nothing. A client that probes for names mustn't use up its lines.
             return denial == .invisibleItem
-                ? self.keep(record, in: share) : self.add(record, to: share)
+                ? self.keep(record, in: share) : self.add(record, of: denial, to: share)
         }
         exchange.loop.spawn { [record] in
             var record = record
@@ -128,7 +128,7 @@ package final class DenialLog: Sendable {
             } catch {
                 // The drive is gone or doesn't answer, so the rule stays as vague as it is.
             }
-            self.add(record, to: share)
+            self.add(record, of: denial, to: share)
         }
     }
 
@@ -157,7 +157,8 @@ package final class DenialLog: Sendable {
         guard case .token(let token, _) = lease.key, let denial = lease.access.denial else {
             return
         }
-        self.add(self.makeRecord(token.id.recordName, rule: "\(denial)"), to: lease.tenant.name)
+        let record = self.makeRecord(token.id.recordName, rule: "\(denial)")
+        self.add(record, of: denial, to: lease.tenant.name)
     }
 
     /// Keeps the records that a cache node has reported. It isn't trusted, so they get its name and
@@ -182,7 +183,8 @@ package final class DenialLog: Sendable {
         StableHash.mix(StableHash.of(ClientNetwork(record.client).site.utf8) ^ self.hashKey)
     }
 
-    private func add(_ record: DenialRecord, to share: String) {
+    /// The record's path and rule name files, so only the operator's lookup shows them.
+    private func add(_ record: DenialRecord, of denial: Denial, to share: String) {
         let isLogged = self.take(\.lines, for: share)
         self.counter.add()
         // A cache node shields the cluster from floods, so it reports only what it has logged.
@@ -192,8 +194,8 @@ package final class DenialLog: Sendable {
             "request denied",
             [
                 "request": record.request, "client": record.client, "user": record.user,
-                "method": record.method, "path": record.path, "status": record.status,
-                "rule": record.rule,
+                "method": record.method, "status": record.status,
+                "rule": "\(denial)".prefix(bytes: DenialRecord.maxLongTextBytes),
             ])
     }
 

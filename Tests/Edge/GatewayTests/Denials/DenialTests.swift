@@ -38,7 +38,8 @@ extension Branch {
         return (records.map(\.rule), silent)
     }
 
-    /// Checks that one line of the log, and the operator's lookup, give a request this rule.
+    /// Checks that the operator's lookup gives a request this rule, and one line of the log its
+    /// beginning.
     fileprivate func expectRule(
         _ rule: String, of id: String, sourceLocation: SourceLocation = #_sourceLocation
     ) async throws {
@@ -51,7 +52,8 @@ extension Branch {
             rules.last?.containsBytes(rule) == true, "\(rule): \(rules)",
             sourceLocation: sourceLocation)
         expectTrue(
-            lines.first?.containsBytes(rules.first ?? "?") == true, "\(rules): \(lines)",
+            lines.first?.containsBytes(rules.first?.prefix(bytes: 16) ?? "?") == true,
+            "\(rules): \(lines)",
             sourceLocation: sourceLocation)
     }
 }
