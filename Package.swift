@@ -616,9 +616,10 @@ let package = Package(
             dependencies: [
                 "APIDocuments", "CacheNode", "CachePolicy", "Catalog", "ClusterClient",
                 "Compression", "Cryptography", "Delta", "DriveAccess", "EdgeNode", "FileClient",
-                "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health", "IORuntime",
-                "MetaNode", "Node", "ObjectAccess", "Primitives", "Signing", "SimulatedAPI",
-                "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport", "Wire",
+                "FilesAPI", "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health",
+                "IORuntime", "MetaNode", "NextcloudAPI", "Node", "ObjectAccess", "Primitives",
+                "S3API", "Signing", "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry",
+                "TestSupport", "WebUI", "Wire",
             ], path: "Tests/Edge/GatewayTests"),
         .testTarget(
             name: "NextcloudAPITests",

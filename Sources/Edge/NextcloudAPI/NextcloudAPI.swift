@@ -26,6 +26,21 @@ package struct NextcloudAPI: EdgeAPI {
     private static let prefixes = ["/remote.php", "/ocs", "/index.php", "/status.php"]
         .map { Array($0.utf8) }
 
+    /// Responds and returns `true` if the request is for its route.
+    private typealias Operation = @Sendable (DAVRequest, NextcloudAPI) async throws -> Bool
+
+    /// What a signed-in client can call, besides previews, `UserCollection` and WebDAV.
+    private static let routes: [(name: String, handle: Operation)] = [
+        ("ocs", OCSOperations.handle),
+        ("avatar", { request, _ in try await AvatarOperations.handle(request) }),
+        ("search", { request, _ in try await SearchMethods.handle(request) }),
+        ("bulk", { request, _ in try await BulkUpload.handle(request) }),
+    ]
+
+    /// Tests require that each of these either moves no content, or ends with a revocation.
+    package static let routeNames =
+        Self.routes.map(\.name) + ["preview"] + UserCollection.Kind.allCases.map(\.rawValue)
+
     /// Creates the API on top of `dav`.
     package init(_ dav: WebDAVAPI, logger: Logger) {
         self.dav = dav
@@ -50,14 +65,8 @@ package struct NextcloudAPI: EdgeAPI {
             } else if quirks.isDesktopSync {
                 request.makeDevice = { DesktopDevice($0, in: $1) }
             }
-            if try await OCSOperations.handle(request, self) { return nil }
+            for route in Self.routes { if try await route.handle(request, self) { return nil } }
             if let preview = try await PreviewOperations.find(request) { return preview }
-            if exchange.head.path.elementsEqual("/remote.php/dav/bulk".utf8) {
-                try await BulkUpload.serve(request)
-                return nil
-            }
-            if try await AvatarOperations.handle(request) { return nil }
-            if try await SearchMethods.handle(request) { return nil }
             return try await self.respondWithWebDAV(to: request)
         } catch {
             if error as? DAVProblem == .unknownEndpoint { self.unknown.note(exchange.head) }

@@ -4,7 +4,7 @@ import WebDAV
 
 /// A virtual WebDAV collection at `/remote.php/dav/KIND/USER`, next to the user's files.
 package struct UserCollection {
-    private enum Kind: String {
+    enum Kind: String, CaseIterable {
         case uploads, trashbin, versions
     }
 

@@ -27,7 +27,7 @@ struct ShareLinkRequest {
     /// The parameters that get every client the content instead of a page, whatever their values.
     private static let actionParameters = ReuseKey.names(
         "relay", "thumbnail", "download", "archive", "show", "detect")
-    private static let knownParameters =
+    static let knownParameters =
         Self.actionParameters
         + ReuseKey.names("size", "page", "after", "ticket", "upload", "chunk", "encoding")
         + ReuseKey.names("text", "save_id", "keep")

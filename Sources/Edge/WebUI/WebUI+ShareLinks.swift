@@ -19,6 +19,11 @@ import Primitives
 /// 404, which reveals nothing about the creator's permissions. And a link with a download limit
 /// offers nothing that shows content without being counted: see `hasPreviews`.
 extension WebUI {
+    /// What selects the call of a link, besides the method. Tests require that each of these either
+    /// moves no content, or ends with a revocation.
+    package static let linkParameters = ShareLinkRequest.knownParameters.map {
+        String(repairing: $0)
+    }
     private static let childrenPerPage = 1_000
     /// After this long without a signature for a redirect, the edge sends the file itself.
     private static let signingTimeout: Duration = .seconds(1)

@@ -35,7 +35,9 @@ struct BulkUpload {
             .lexicographicallyPrecedes([3, 10])
     }
 
-    static func serve(_ request: DAVRequest) async throws {
+    /// Serves a bulk upload. Returns `false` for any other request.
+    static func handle(_ request: DAVRequest) async throws -> Bool {
+        guard request.head.path.elementsEqual("/remote.php/dav/bulk".utf8) else { return false }
         guard request.head.method == .post else {
             throw DAVProblem(Refusal.methodNotAllowed(but: "POST"))
         }
@@ -43,6 +45,7 @@ struct BulkUpload {
             let parts = MultipartDecoder(.related, contentType: type)
         else { throw DAVProblem(.unsupportedMediaType, "The body must be multipart/related") }
         try await Self(request: request).serve(parts)
+        return true
     }
 
     private struct File: Sendable {
