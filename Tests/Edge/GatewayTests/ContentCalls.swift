@@ -223,8 +223,8 @@ struct ContentCalls: Sendable {
         self.read("s3 PutObject", "PUT /crew/by-s3", source)
         func open(_ path: String) async throws -> String {
             let opened = try await self.ben.expect(200, "POST /\(path)?uploads")
-            return
-                "/\(path)?uploadId=\(try XMLElement.read(opened.body).first("UploadId")?.text ?? "")"
+            let id = try XMLElement.read(opened.body).first("UploadId")?.text ?? ""
+            return "/\(path)?uploadId=\(id)"
         }
         let sent = try await open("ada/docs/s3-parts")
         let copied = try await open("crew/s3-parts")
@@ -272,7 +272,8 @@ struct ContentCalls: Sendable {
             return String(rest.prefix { $0 != "<" })
         }
         let question =
-            #"<propfind xmlns="DAV:"><prop><fileid xmlns="http://owncloud.org/ns"/></prop></propfind>"#
+            #"<propfind xmlns="DAV:"><prop>"#
+            + #"<fileid xmlns="http://owncloud.org/ns"/></prop></propfind>"#
         let big = try await property("oc:fileid", of: "\(Self.files)/sub/big", question)
         let direct = try await self.ben.expect(
             200, "POST /ocs/v2.php/apps/dav/api/v1/direct?format=json&fileId=\(big)")

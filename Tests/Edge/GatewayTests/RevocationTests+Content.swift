@@ -101,6 +101,30 @@ extension RevocationTests {
         return due
     }
 
+    @Test func `no decoder starts for a user who was disabled while waiting for it`() throws {
+        try Testbed(ContentCalls.settings).run { testbed in
+            let ada = try await APIClient(testbed, "ada")
+            let ben = try await APIClient(testbed, "ben")
+            let pdf = Array("%PDF-1.4".utf8) + [UInt8].large(20 << 10)
+            let id = try await ben.expect(201, "PUT content/ben/a.pdf", body: pdf).string("id")
+            try await ada.wait(.seconds(5))
+            let read = try testbed.node(ben.edge).registry
+                .counter("holdfast_access_bytes_read_total", help: "")
+            ContentCalls.slowDownDisks(testbed)
+            var requests: [OpenRequest] = []
+            for _ in 0..<20 {
+                requests.append(try await OpenRequest(ben, "GET files/\(id)/pages/1"))
+            }
+            let before = read.value
+            try await ada.call("PATCH", "/v1/users/ben", ["disabled": true])
+            try await ada.wait(.seconds(4))
+            let started = read.value
+            for request in requests { _ = try await request.read(for: .seconds(30)) }
+            expectTrue(started > before)
+            expectEqual(read.value, started)
+        }
+    }
+
     @Test(.ci) func `hashing reused chunks is charged to its user, and ends with them`() throws {
         try Testbed(ContentCalls.settings).run(within: .seconds(900)) { testbed in
             let ada = try await APIClient(testbed, "ada")

@@ -78,6 +78,21 @@ struct TTLCacheLoadTests {
         }
     }
 
+    @Test func `a caller whose access ends doesn't fail those who share its load`() {
+        self.run { world in
+            let deadline = world.loop.now + .seconds(30)
+            async let revoked: Int? = try? world.cache.value(
+                "k", in: world.environment, deadline: deadline
+            ) {
+                try await world.loop.sleep(for: .seconds(1))
+                throw Denial.revoked(.role)
+            }
+            try await world.loop.sleep(for: .milliseconds(1))
+            try await expectEqual(world.ask(for: .seconds(5), after: .milliseconds(10)), 7)
+            await expectEqual(revoked, nil)
+        }
+    }
+
     @Test func `the recheck of a running request doesn't queue as its tenant`() {
         self.run { world in
             let authorization = Authorization(on: world.loop)
