@@ -45,6 +45,8 @@ package final class RelaySocket {
     private var pushing: PushSocket?
     private var membership: RelayMembership?
     private var list = ""
+    /// The file's name for the audit log, until the member's first message has been recorded.
+    private var unauditedName: String?
     private var lastSent: Instant
     /// When access is checked because the watch has reported a change.
     private var plannedCheck: Instant?
@@ -73,13 +75,13 @@ package final class RelaySocket {
         defer { if !isPushing { watch.end() } }
         guard let socket = try await exchange.switchToWebSocket() else { return }
         isPushing = true
-        // A member can get the text from its peers, and have them save its changes in their names.
-        // This may therefore be its only trace.
+        // A member can get the text from its peers, so this may be the only trace of its read.
         drives.reads.note(item, in: file.drive, by: subject, on: exchange.loop)
         socket.binaryBatchLimit = (
             sizeBytes: RelayMessage.batchBytes, count: RelayMessage.maxBatchCount
         )
         let relay = RelaySocket(request, file, member, socket, watch)
+        relay.unauditedName = item.name.description
         relay.pushing = request.push(to: socket, on: watch, due: exchange.loop.now) {
             do { return try await relay.step() } catch {
                 try await relay.close(after: error)
@@ -169,8 +171,20 @@ package final class RelaySocket {
         }
         guard !messages.isEmpty else { return }
         try await self.request.confirmCredential()
+        try self.auditEdit()
         let pause = try await membership.send(messages)
         if pause > .zero { try await self.loop.sleep(for: pause) }
+    }
+
+    /// Records the member's first message as an edit. Its peers save its changes in their own
+    /// names, and the relay doesn't know which messages change the text.
+    private func auditEdit() throws {
+        let (subject, drives) = (try self.request.subject, self.request.drives)
+        guard let name = self.unauditedName.take(), let origin = subject.origin else { return }
+        let entry = AuditEntry(
+            .changed, by: subject.user, from: origin, at: drives.environment.wallClock,
+            item: self.file.number, name: name)
+        drives.reads.note(entry, in: self.file.drive, on: self.loop)
     }
 
     /// Sends a batch to the client. The list comes first, so that a newcomer is known when it asks.

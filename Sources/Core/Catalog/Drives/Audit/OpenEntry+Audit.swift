@@ -31,17 +31,24 @@ extension OpenEntry {
     /// Writes an audit entry. Beyond the `ItemQuota`, it replaces this hour's last such entry of
     /// the same user and action, and says how many it stands for.
     ///
+    /// - Parameter isAlone: Whether the entry comes without a change that has paid for it.
     /// - Throws: `StoreError.aborted` instead, if the action can give somebody access to an item.
-    func audit(_ event: AuditEntry, in drive: BucketName, ordinal: UInt16) throws(StoreError) {
+    func audit(_ event: AuditEntry, in drive: BucketName, ordinal: UInt16, isAlone: Bool = false)
+        throws(StoreError)
+    {
         let key = Tables.audit[drive, event.time, (self.version.position, ordinal)]
-        try self.audit(event, in: drive, at: key)
+        try self.audit(event, in: drive, at: key, isAlone: isAlone)
     }
 
     /// Does the same with a key that isn't in use.
-    func audit(_ event: AuditEntry, in drive: BucketName, at unused: RowKey<AuditEntry>)
+    func audit(
+        _ event: AuditEntry, in drive: BucketName, at unused: RowKey<AuditEntry>,
+        isAlone: Bool = false
+    )
         throws(StoreError)
     {
-        guard !event.isPaidFor, let tree = try self.tree(of: drive), !tree.quota.admits(event)
+        guard isAlone || !event.isPaidFor, let tree = try self.tree(of: drive),
+            !tree.quota.admits(event)
         else { return try self.add(unused, event) }
         if [.shared, .linkCreated, .linkChanged].contains(event.action) {
             throw tree.abort(.changeQuotaExceeded)

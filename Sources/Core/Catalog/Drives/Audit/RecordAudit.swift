@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Appends events to a drive's audit log that no command in its group records itself: reads, which
-/// edges aggregate, copied links, and what must be logged before it happens.
+/// edges aggregate, edits over the relay, copied links, and what must be logged before it happens.
 @Wire public struct RecordAudit: Command {
     public static let rules = CommandRules(tag: 83, scope: .dataGroups, proposer: .edge)
 
@@ -21,7 +21,7 @@ import Wire
 
     /// Account changes are accepted on a full cluster, so their audit entries must be too.
     public var grows: Bool {
-        self.entries.contains { $0.action == .read || $0.action == .signInFailed }
+        self.entries.contains { [.read, .changed, .signInFailed].contains($0.action) }
     }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
@@ -33,7 +33,8 @@ import Wire
             if max(event.time - entry.now, entry.now - event.time) > .seconds(3_600) {
                 event.time = entry.now
             }
-            try entry.audit(event, in: self.drive, ordinal: UInt16(clamping: ordinal))
+            try entry.audit(
+                event, in: self.drive, ordinal: UInt16(clamping: ordinal), isAlone: true)
             try entry.notifications.audited(event, in: bucket)
             if self.notifiesManagers { try entry.notifications.memberAdded(event, in: bucket) }
         }
