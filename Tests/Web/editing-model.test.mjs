@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import process from "node:process";
 import test from "node:test";
 
+import {Drive, DriveTab, charactersIn} from "./editing-drive.mjs";
 import {Tab, World} from "./editing-world.mjs";
 
 async function runHistory(seed) {
@@ -76,11 +77,59 @@ async function runHistory(seed) {
     for (const tab of tabs) assert.deepEqual([tab.state, tab.shown, tab.storage.size], ["saved", world.text, 0]);
 }
 
-test("each typed character ends up once in the file, or else in a conflict copy", async () => {
-    for (let seed = Number(process.env.SEED ?? 1), left = Number(process.env.SEEDS ?? 50); left > 0; seed += 1, left -= 1) {
-        await runHistory(seed).catch(cause => { throw new Error(`SEED=${seed} fails`, {cause}); });
+/** Ada renames, moves and shares her files, while she, two other users and visitors type, go offline and reload. */
+async function runSharingHistory(seed) {
+    const drive = new Drive("", seed);
+    const {actions, folders, files} = drive;
+    const pick = list => list[drive.below(list.length)];
+    drive.lossRate = pick([0, 0, 0.05]);
+    if (seed % 2 === 0) drive.share(folders[0], "visitor");
+    const tabs = [new DriveTab(drive.add(folders[0], "notes.txt"), "ada")];
+    const edit = (text, file, tab) => {
+        const old = drive.below(tab ? 4 : 2) === 0 && pick(charactersIn(text));
+        if (!old) return [actions.type(file, tab), text.length, text.length];
+        actions.delete(old, tab);
+        return ["", text.indexOf(old), text.indexOf(old) + old.length];
+    };
+    const rearrange = task => [actions.settle(), task(), actions.settle()];
+    for (let step = 0; step < 80; step += 1) {
+        await drive.run(drive.below(pick([300, 2_500, 6_000])));
+        const [tab, file, choice] = [pick(tabs), pick(files), drive.below(100)];
+        if (choice < 42) {
+            // What is typed offline is left in a draft, perhaps for a long time.
+            if (choice < 8) tab.setOnline(false);
+            if (tab.session && tab.state !== "ended") tab.type(...edit(tab.shown, tab.file, tab));
+        } else if (choice < 48) tab.setOnline(true);
+        else if (choice < 54) {
+            if (tab.session) tab.reload();
+        } else if (choice < 66) {
+            if (tabs.length < 6) tabs.push(new DriveTab(file, pick(file.readers)));
+        } else if (choice < 80) {
+            const [insert, from, to] = edit(file.text, file, null);
+            file.writeOutside(file.text.slice(0, from) + insert + file.text.slice(to));
+        } else if (choice < 86) {
+            const {folder, name} = file;
+            file.move(folder, `${step}.txt`);
+            if (files.length < 3) drive.add(folder, name);
+        } else if (choice < 92) rearrange(() => file.move(pick(folders), `${step}.txt`));
+        else if (choice < 97) rearrange(() => drive.share(pick([file.folder, ...folders]), pick(["ben", "cleo", "visitor"])));
+        else rearrange(() => file.grants.add(pick(["ben", "cleo"])));
+        assert.deepEqual(actions.violations, []);
     }
-});
+    for (const tab of tabs) tab.setOnline(true);
+    await drive.run(60_000);
+    assert.deepEqual(actions.violations, []);
+}
+
+async function runSeeds(run) {
+    for (let seed = Number(process.env.SEED ?? 1), left = Number(process.env.SEEDS ?? 50); left > 0; seed += 1, left -= 1) {
+        await run(seed).catch(cause => { throw new Error(`SEED=${seed} fails`, {cause}); });
+    }
+}
+
+test("each typed character ends up once in the file, or else in a conflict copy", () => runSeeds(runHistory));
+
+test("text stays with its own file, and with those who could read it there", () => runSeeds(runSharingHistory));
 
 test("ten typists cause one save in two seconds, one kept version, and no reads", async () => {
     const world = new World("");

@@ -7,14 +7,14 @@ import test from "node:test";
 
 import {userKey} from "../../Sources/Web/app/core/storage.js";
 import {AppServer} from "../../Sources/Web/app/editing/app-server.js";
-import {draftStorage} from "../../Sources/Web/app/editing/drafts.js";
+import {Drafts, draftStorage} from "../../Sources/Web/app/editing/drafts.js";
 import {linkServer} from "../../Sources/Web/app/editing/link-server.js";
 
 // Node.js 18 lacks it.
 AbortSignal.any ??= ([signal]) => signal;
 
 const opened = {
-    etag: "\"1-2\"", version_id: "2", content: "YQ==", state: null, save_ids: [],
+    item: "1", etag: "\"1-2\"", version_id: "2", content: "YQ==", state: null, save_ids: [],
     encoding: {name: "utf-8", source: "guessed", upper_half: null},
 };
 
@@ -37,7 +37,7 @@ test("an editor makes no request once another user has signed in", async () => {
     assert.deepEqual([server.connect(), urls], [null, []]);
 });
 
-test("a conflict copy is uploaded as untrusted", async () => {
+test("a conflict copy is uploaded as untrusted, and names its base", async () => {
     serveText(() => new Response(JSON.stringify(opened)));
     const url = await new Promise(resolve => {
         globalThis.XMLHttpRequest = class {
@@ -46,9 +46,9 @@ test("a conflict copy is uploaded as untrusted", async () => {
                 throw new Error("The test needs only the URL");
             }
         };
-        new AppServer({id: "1", parent_id: "2"}).create("copy.txt", new Uint8Array(1), null).catch(() => {});
+        new AppServer({id: "1", parent_id: "2"}).create("copy.txt", new Uint8Array(1), null, {base: "1-2"}).catch(() => {});
     });
-    assert.match(url, /copy\.txt\?untrusted=true$/);
+    assert.match(url, /copy\.txt\?untrusted=true&conflict_of=1-2$/);
 });
 
 test("an editor that has had peers doesn't fall back to plain saves", async () => {
@@ -66,6 +66,16 @@ test("a visitor's drafts stay in the tab, and a user's in the browser", () => {
     globalThis.sessionStorage = new Storage();
     assert.equal(draftStorage(linkServer("/s/secret", "a.txt").user), sessionStorage);
     assert.equal(draftStorage(new AppServer({id: "1"}).user), localStorage);
+});
+
+test("a visitor's drafts are found by the item, and those of 0.3.0 by the path", async () => {
+    serveText(() => new Response(JSON.stringify(opened)));
+    const storage = new Storage([["holdfast.draft//0", JSON.stringify({file: "/s/secret/a.txt", name: "a.txt", text: "old"})]]);
+    const [before, renamed] = ["a.txt", "b.txt"].map(name => linkServer(`/s/secret/${name}`, name));
+    for (const server of [before, renamed]) await server.read();
+    new Drafts(storage, before).write({key: "holdfast.draft//1", text: "new"});
+    assert.deepEqual([before, renamed].map(server => new Drafts(storage, server).list().map(({text}) => text)),
+        [["old", "new"], ["new"]]);
 });
 
 test("a visitor gets the server's reason for a refusal, and its kind", async () => {

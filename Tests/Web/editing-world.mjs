@@ -208,28 +208,35 @@ export class Tab {
         this.reload();
     }
 
+    createServer() {
+        const {world, user} = this;
+        return {
+            id: "1", name: "notes.txt", user, file: null, connect: () => this.socket = new Socket(world, user, this.isOnline && !this.refusal),
+            updateFile: () => this.updateFile?.(),
+            ...Object.fromEntries(["read", "save", "create"].map(name => [name, (...values) => this.request(name, values)])),
+        };
+    }
+
     reload() {
-        const {world, user, storage} = this;
+        const {world, storage} = this;
         this.session?.close();
         this.session = null;
         const clock = {now: () => world.time, random: () => world.random(), after: world.after.bind(world)};
-        const server = {
-            id: "1", name: "notes.txt", user, file: null, connect: () => this.socket = new Socket(world, user, this.isOnline && !this.refusal),
-            updateFile: () => this.updateFile?.(),
-            ...Object.fromEntries(["read", "save", "create"].map(name => [name, (...values) => this.#request(name, values)])),
-        };
+        const server = this.createServer();
         EditingSession.open({Y, server, storage, clock}).then(session => {
             [this.session, this.shown] = [session, session.text];
             session.addEventListener("text", ({detail}) => { this.shown = applyChanges(this.shown, detail); });
             session.addEventListener("conflict", ({detail}) => this.conflicts.push(detail));
-        }, error => {
-            if (!error.isTransient && error.kind !== "not-scanned") throw error;
-            world.after(1_000, () => this.reload());
-        });
+        }, error => this.openingFailed(error));
+    }
+
+    openingFailed(error) {
+        if (!error.isTransient && error.kind !== "not-scanned") throw error;
+        this.world.after(1_000, () => this.reload());
     }
 
     /** A request may fail before it is applied, after it, or even be applied seconds after it has failed. */
-    #request(name, values) {
+    request(name, values) {
         const {world} = this;
         return new Promise((resolve, reject) => {
             const isLate = world.random() < world.lossRate / 2;
@@ -237,7 +244,7 @@ export class Tab {
             world.after(1 + world.below(isLate ? 5_000 : 100), () => {
                 let finish;
                 try {
-                    const refusal = this.refusal ?? world.refusals[name];
+                    const refusal = this.refusal ?? world.refusals[name] ?? (world.readers?.includes(this.user) === false && 404);
                     if (!this.isOnline || refusal) throw problem(this.isOnline ? refusal : 0);
                     const result = world[name](...values);
                     finish = () => this.isOnline && world.random() >= world.lossRate ? resolve(result) : reject(problem(0));

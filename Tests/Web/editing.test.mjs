@@ -3,7 +3,7 @@ import {Buffer} from "node:buffer";
 import test from "node:test";
 
 import {listDrafts} from "../../Sources/Web/app/editing/drafts.js";
-import {Socket, Tab, World, Y} from "./editing-world.mjs";
+import {Socket, Storage, Tab, World, Y} from "./editing-world.mjs";
 
 async function open(text, prepare = () => {}) {
     const world = new World(text);
@@ -112,6 +112,16 @@ test("a conflict that can't become a copy stays a draft until it is discarded", 
     assert.deepEqual([ada.conflicts[0].name, listDrafts("ada", ada.storage)[0].text], [null, "a1bcd"]);
     ada.conflicts[0].discard();
     assert.equal(ada.storage.size, 0);
+});
+
+test("a draft of 0.3.0 names its base to the server, or says that it has none", async () => {
+    const [world, bases] = [new World("new"), []];
+    world.create = (_name, bytes, _encoding, {base}) => bases.push([Buffer.from(bytes).toString(), base]);
+    const storage = new Storage([{text: "a", epoch: "0".repeat(16), etag: "\"0\"", state: ""}, {text: "b"}]
+        .map((draft, index) => [`holdfast.draft/ada/${index}`, JSON.stringify({...draft, file: "1", name: "notes.txt"})]));
+    new Tab(world, "ada", storage);
+    await world.run(2_000);
+    assert.deepEqual([bases, storage.size], [[["a", "\"0\""], ["b", "unknown"]], 0]);
 });
 
 for (const [cause, refusals, state] of [

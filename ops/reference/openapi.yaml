@@ -1955,7 +1955,8 @@ paths:
       description: >
         Returns the current version and its editing state, as they were at one instant. It requires the editor role,
         and is recorded as a read in the audit log. A file of more than 4 MiB is refused with 413. Visitors of an edit
-        link get the same from `/s/SECRET/PATH?text`.
+        link get the same from `/s/SECRET/PATH?text`. In all later calls they add `item=ITEM`, which replaces the path,
+        so that a rename can't lead them to another file.
         Both are refused with 403 `quarantined` if the file is infected. 403 `not-scanned` refuses only this, so repeat it.
         A state that can't be read is dropped, as by a save without one, which changes the ETag.
       responses:
@@ -1965,8 +1966,9 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [etag, version_id, content, encoding, state, save_ids, scanned]
+                required: [item, etag, version_id, content, encoding, state, save_ids, scanned]
                 properties:
+                  item: {type: string, description: The part of the file's ID after the colon}
                   etag: {type: string, description: "For `If-Match`, with its quotes"}
                   version_id: {type: string, description: "It stays the same through renames, and saves that change no byte"}
                   content: {type: string, description: The file's bytes in Base64}
@@ -2000,7 +2002,7 @@ paths:
         is written. A save replaces the previous save instead of keeping it as a version, except every ten minutes and when
         the file shrinks sharply. A version that was written in another way is always kept. The response is 412 if the
         ETag has changed, also by a rename, and 423 if the file is locked. Visitors of an edit link send the same to
-        `/s/SECRET/PATH?text&size=…`.
+        `/s/SECRET/PATH?text&item=ITEM&size=…`.
       parameters:
         - {name: If-Match, in: header, required: true, schema: {type: string}, description: The ETag from opening or from the last save}
         - name: size
@@ -2273,7 +2275,7 @@ paths:
       description: >
         A WebSocket that needs the editor role on the file. It lists the file's open editors, and relays binary messages
         between them, which the server neither interprets nor stores. `ops/design/editing.md` has the protocol. Visitors
-        of an edit link use `/s/SECRET/PATH?relay`. A file can have 50 open editors. The socket is closed when access
+        of an edit link use `/s/SECRET/PATH?relay&item=ITEM`. A file can have 50 open editors. The socket is closed when access
         ends, or a lock keeps you from saving. After any other close, messages may have been lost, so reconnect and
         synchronize.
       parameters:
@@ -3142,6 +3144,12 @@ paths:
         - {name: executable, in: query, schema: {type: boolean}}
         - {name: owner_only, in: query, schema: {type: boolean}}
         - {name: untrusted, in: query, schema: {type: boolean}, description: "With virus scanning, block the content until it is clean, like an upload through a link"}
+        - name: conflict_of
+          in: query
+          schema: {type: string}
+          description: >
+            For a conflict copy that no user has asked for: the original's ETag in the state that the copy comes from,
+            or `unknown`. The response is 409 `wider-audience` unless all readers of the folder could see that state
         - {name: compression, in: query, schema: {$ref: "#/components/schemas/Compression"}}
         - {name: encoding, in: query, schema: {type: string}, description: "The character encoding of a text file, such as `windows-1251`"}
         - {$ref: "#/components/parameters/ifMatch"}

@@ -2,6 +2,8 @@ import Primitives
 
 /// A text file and its editing state, at one instant. Bytes are in Base64.
 @Memberwise public struct OpenedTextDocument: APIDocument {
+    /// The file's ID without its drive, whose name a link's visitor must not learn.
+    public let item: String
     public let etag: String
     public let versionID: String
     public let content: String

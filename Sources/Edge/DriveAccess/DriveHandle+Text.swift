@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Formats
 import IORuntime
 import ObjectAccess
@@ -43,6 +44,23 @@ extension DriveHandle {
         return await self.access.environment.blocking(.compute) { () -> DecodedText? in
             DecodedText(bytes, isComplete: isComplete, hint: hint)
         }
+    }
+
+    /// Returns whether a conflict copy in a folder may show a state to someone who couldn't see it,
+    /// or `nil` until all nodes can tell. See `CopyAudienceQuery`.
+    ///
+    /// - Parameter etag: The file's ETag in that state, of the files API or of WebDAV. Both begin
+    ///   with its number and a change. Anything else stands for an unknown state.
+    package func addsAudience(toCopyOf etag: String, in folder: ItemPath) async throws -> Bool? {
+        guard self.access.objects.metadata.cluster.isSupportedByAllNodes(.release04) else {
+            return nil
+        }
+        let words = etag.split { $0 == "-" || $0 == "\"" }
+        let change = words.count < 2 ? nil : UInt128(words[1], radix: 16)
+        let query = CopyAudienceQuery(
+            of: change == nil ? nil : ItemNumber(text: words[0]),
+            at: VersionID(rawValue: change ?? 0), to: folder, in: self.name, for: self.subject)
+        return try await self.query(query).isWider
     }
 
     /// Stores a file's bytes and its editing state, which may be empty, with one command.

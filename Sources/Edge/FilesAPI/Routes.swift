@@ -152,7 +152,8 @@ extension FilesRoute {
             ContentOperations.get),
         .init(
             API.putContent,
-            query: "parents modified_at executable owner_only compression encoding untrusted",
+            query: "parents modified_at executable owner_only compression encoding untrusted"
+                + " conflict_of",
             conditional: true, readsBody: true, compressed: true, ContentOperations.put),
         .init(API.listUploads, query: "drive limit cursor", UploadOperations.list),
         .init(

@@ -59,6 +59,7 @@ extension DriveRequest {
             }
         }
         return OpenedTextDocument(
+            item: edited.file.item.number.text,
             etag: "\"\(edited.file.item.etag)\"", versionID: object.head.version.description,
             content: await base64(content), encoding: EncodingDocument(of: text), state: state,
             saveIds: edited.saveIDs.map { id in
@@ -135,6 +136,21 @@ extension DriveRequest {
         let saved = try await self.drive(name).save(
             Array(body[..<size]), state: Array(body[size...]), save, on: self.exchange.loop)
         return SavedTextDocument(etag: "\"\(saved.item.etag)\"")
+    }
+
+    /// Refuses a conflict copy whose folder has readers who couldn't see what it comes from.
+    ///
+    /// - Parameter etag: The original's ETag in the state that the copy comes from.
+    package func admitConflictCopy(of etag: String, at path: ItemPath, in name: BucketName)
+        async throws
+    {
+        let folder = ItemPath(from: path.start, Array(path.names.dropLast()))
+        if try await self.drive(name).addsAudience(toCopyOf: etag, in: folder) == false {
+            return
+        }
+        throw Refusal(
+            .conflict, code: "wider-audience",
+            "This conflict copy could show earlier content to others who can read the folder")
     }
 
     private func findEdited(at path: ItemPath, in name: BucketName) async throws -> EditedFile {

@@ -72,12 +72,22 @@ extension WebUI {
         do { return try await work() } catch is DriveRefusal { throw refusal }
     }
 
+    /// Returns the file of an editing call. An editor names it by `item` after its first read,
+    /// since a path may come to mean another file. The link's scope applies to both alike.
+    private func editedFile(of opened: ShareLinkVisit) throws -> ItemPath {
+        if let text = opened.request["item"] {
+            guard let number = ItemNumber(text: text) else { throw Self.fileNotFound }
+            return ItemPath(from: number)
+        }
+        guard let names = opened.request.names else { throw Self.fileNotFound }
+        return ItemPath(from: opened.link.item.number, names)
+    }
+
     /// Answers `GET ?text` and `PUT ?text`, which are those of `/v1/files/{id}/text`.
     private func editText(_ opened: ShareLinkVisit) async throws {
         let (item, request, exchange) = (opened.link.item, opened.request, opened.exchange)
-        guard let names = request.names else { throw Self.fileNotFound }
+        let path = try self.editedFile(of: opened)
         guard opened.link.hasPreviews else { throw DriveRefusal.forbidden }
-        let path = ItemPath(from: item.number, names)
         guard exchange.head.method == .put else {
             return await Self.send(
                 try await opened.openText(at: path, in: item.drive).json, exchange)
@@ -146,9 +156,8 @@ extension WebUI {
         guard link.options.role == .editor, link.hasPreviews else {
             throw Refusal(.role, "This link doesn't allow editing")
         }
-        guard let names = opened.request.names else { throw Self.fileNotFound }
         try await self.hidingRefusals(as: Self.fileNotFound) {
-            let found = try await opened.drive.find(ItemPath(from: link.item.number, names))
+            let found = try await opened.drive.find(self.editedFile(of: opened))
             try await RelaySocket.open(
                 DriveItem(found.item.number, in: link.item.drive),
                 as: RelayMember(name: "Visitor", user: nil), for: opened, self.gateway)

@@ -401,6 +401,9 @@ enum DriveSamples {
                 at: Timestamp(milliseconds: 5))),
         AnyQuery(FileUploadQuery(UploadName(bucket: drive, id: UploadID(rawValue: 7)))),
         AnyQuery(FileUploadsQuery(of: ada, in: drive)), AnyQuery(SaveTextTests.lookupReplaced),
+        AnyQuery(
+            CopyAudienceQuery(
+                of: .root, at: VersionID(rawValue: 2), to: path("a"), in: drive, for: ada)),
         AnyQuery(FingerprintTests.lookup), AnyQuery(FingerprintTests.listIDs),
         AnyQuery(HashStateTests.lookup), AnyQuery(SaveTextTests.lookup),
         AnyQuery(DerivedTests.lookup), AnyQuery(AwaitedPackagesQuery()),

@@ -27,7 +27,8 @@ final class RelayEditor {
 
     /// Joins the channel of a file's ID or a link's path, and waits for the first list.
     init(_ client: APIClient, _ file: String) async throws {
-        let target = file.hasPrefix("/") ? "\(file)?relay" : "files/\(file)/relay"
+        let query = file.contains("?") ? "&relay" : "?relay"
+        let target = file.hasPrefix("/") ? file + query : "files/\(file)/relay"
         self.socket = try await OpenRequest(client, "GET \(target)", headers: OpenRequest.upgrade)
         var head = OpenRequest.Received?.none
         for _ in 0..<200 where head?.bytes.isEmpty != false {

@@ -204,7 +204,31 @@ extension APIClient {
             let editor = try await RelayEditor(ben, try await ada.shareNotes(with: ben).file)
             defer { withExtendedLifetime(editor) {} }
             try await ada.wait(.seconds(11))
-            expectTrue(try await ada.auditLog("ada").contains("read ben notes.md"))
+            func entries() async throws -> [String] {
+                try await ada.auditLog("ada").filter { $0.hasSuffix(" ben notes.md") }.sorted()
+            }
+            expectEqual(try await entries(), ["read ben notes.md"])
+            for text in ["one", "two"] {
+                try await editor.send(text)
+                try await ada.wait(.seconds(1))
+            }
+            expectEqual(try await entries(), ["changed ben notes.md", "read ben notes.md"])
+        }
+    }
+
+    @Test func `a visitor who names the item joins its channel after a rename`() throws {
+        try APIClient.run { ada, _ in
+            let file = try await ada.create("ada/docs/notes.md")
+            let link = try await ada.link(try await ada.id("ada/docs"), ["role": "editor"])
+            let url = link.string("path") + "/notes.md"
+            let item = try await ada.anonymous.get("\(url)?text").string("item")
+            try await ada.expect(200, "PATCH files/\(file)", ["name": "old.md"])
+            _ = try await ada.create("ada/docs/notes.md")
+            let owner = try await RelayEditor(ada, file)
+            let visitor = try await RelayEditor(ada.anonymous, "\(url)?item=\(item)")
+            try await visitor.send("hello")
+            try await owner.read { $0.texts == ["hello"] }
+            expectEqual(owner.texts, ["hello"])
         }
     }
 

@@ -53,6 +53,7 @@ public enum QueryTable {
         UploadReceiptQuery.self,
         EditingQuery.self,
         ReplacedSaveQuery.self,
+        CopyAudienceQuery.self,
         PathsQuery.self,
         ItemChangesQuery.self,
         TrashQuery.self,

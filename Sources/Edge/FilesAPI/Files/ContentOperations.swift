@@ -81,7 +81,10 @@ enum ContentOperations {
         upload.details.modifiedNanoseconds = try RequestValue.time(
             request.parameter("modified_at"), "modified_at")
         let stored = try await request.perform(as: .editor, on: file) {
-            try await request.store(ExchangeBody(request.exchange), upload)
+            if let etag = request.parameter("conflict_of") {
+                try await request.admitConflictCopy(of: etag, at: upload.path, in: upload.drive)
+            }
+            return try await request.store(ExchangeBody(request.exchange), upload)
         }
         let document = FileOperations.document(stored, in: file.drive, request)
         guard stored.item.created == stored.item.updated else { return document }

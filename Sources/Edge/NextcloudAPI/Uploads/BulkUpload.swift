@@ -148,6 +148,9 @@ struct BulkUpload {
         guard !ObjectAttributes.isEncoding(part.headers["content-encoding"] ?? "") else {
             throw DAVProblem(Refusal.encodedContent)
         }
+        if let etag = part.headers["oc-conflictbaseetag"] {
+            try await self.request.admitConflictCopy(of: etag, at: item, in: drive)
+        }
         var content = FileBatch.File(part.bytes, to: item)
         content.mayBeAtomicSave = true
         let existing: LocatedItem

@@ -87,6 +87,10 @@ package enum FileMethods {
         of upload: inout DriveAccess.Upload, at target: DAVTarget, _ sums: ClientChecksums?,
         _ request: DAVRequest
     ) async throws {
+        // A desktop client uploads its conflict copies unasked, and keeps those that are refused.
+        if let etag = request.head.headers.text("oc-conflictbaseetag") {
+            try await request.admitConflictCopy(of: etag, at: upload.path, in: upload.drive)
+        }
         if UnconditionalSave.isRequested(by: request.head) {
             try await UnconditionalSave.prepare(&upload, at: target, request)
         } else {

@@ -18,7 +18,7 @@ struct SmallUpload {
     init?(_ head: RequestHead) {
         guard head.method == .put, !head.isChunked, let size = head.contentLength,
             size <= CatalogLimits.inlineBytes, !UnconditionalSave.isRequested(by: head),
-            var rest = Conditions(head.headers)
+            !head.headers.contains("oc-conflictbaseetag"), var rest = Conditions(head.headers)
         else { return nil }
         let quirks = ClientQuirks(head)
         self.conditions.isCaseSensitive = !quirks.isCaseInsensitive

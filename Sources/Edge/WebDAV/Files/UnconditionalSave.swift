@@ -8,7 +8,8 @@ import SyncPlan
 /// An upload by the File Provider of macOS that doesn't say which version it replaces.
 ///
 /// It replaces the version that the device last downloaded or uploaded. If the file has any other,
-/// it becomes a conflict copy, since the client can't resolve a 412.
+/// it becomes a conflict copy, since the client can't resolve a 412. Nor can its user be asked,
+/// so a copy that the folder's readers must not see goes to the top of the user's own drive.
 enum UnconditionalSave {
     /// The maximum number of conflict copies per file, user and minute. Further saves get 412.
     private static let maxCopies = 60
@@ -31,23 +32,31 @@ enum UnconditionalSave {
     ) async throws {
         try ClientQuirks(request.head).checkCaseConflict(at: target)
         upload.precondition = .absent
+        var base = ""
         if let file = target.located,
             let version = try await request.device(in: target.drive)?.lastVersion(of: file)
         {
             upload.precondition = .version(version)
+            base = "\(file.item.number)-\(version)"
         }
-        if let name = target.path.names.last {
-            let folder = ItemPath(from: target.path.start, Array(target.path.names.dropLast()))
-            upload.conflictPath = self.copies(of: name, in: folder, request)
-        } else if let shared = target.located, shared.role >= .editor,
-            !upload.precondition.holds(for: shared.item)
+        let folder = ItemPath(from: target.path.start, Array(target.path.names.dropLast()))
+        upload.conflictPath = target.path.names.last.map {
+            self.copies(of: $0, in: folder, request)
+        }
+        guard let file = target.located, file.role >= .editor,
+            !upload.precondition.holds(for: file.item)
+        else { return }
+        // A file that is shared by itself has no folder that the user could write to.
+        if upload.conflictPath != nil,
+            try await request.drive(target.drive).addsAudience(toCopyOf: base, in: folder) == false
         {
-            // The file is shared by itself, so the user can't write to its folder.
-            upload.drive = request.user.drive
-            upload.conflictPath = self.copies(
-                of: shared.item.name, in: ItemPath(from: .root), request)
-            guard upload.divert(after: .changed) else { throw DriveRefusal.changed }
+            return
         }
+        let (own, top) = (request.user.drive, ItemPath(from: .root))
+        let isShared = try await request.drive(own).addsAudience(toCopyOf: base, in: top)
+        upload.drive = own
+        upload.conflictPath = self.copies(of: file.item.name, in: top, request)
+        guard isShared != true, upload.divert(after: .changed) else { throw DriveRefusal.changed }
     }
 
     private static func copies(

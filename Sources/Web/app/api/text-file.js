@@ -34,7 +34,7 @@ export function chooseEncoding(file, encoding) {
  * Creates a file unless the name is taken, and returns it.
  *
  * @param {string} folder
- * @param {{untrusted?: boolean}} query
+ * @param {{untrusted?: boolean, conflict_of?: string}} query
  */
 export function create(folder, name, bytes, encoding, query = {}) {
     const url = `${contentURL(folder)}/${encodeURIComponent(name)}${queryString({encoding, ...query})}`;

@@ -59,15 +59,20 @@ export class AppServer {
         return etag;
     }
 
-    /** The folder may be gone, full or not ours to write to, but the user's own drive can still take the text. */
-    async create(name, bytes, encoding) {
+    /**
+     * The folder may be gone, full or not ours to write to, but the user's own drive can still take the text.
+     *
+     * @param {Editing.CopyOptions} options
+     */
+    async create(name, bytes, encoding, options = {}) {
         this.#requireUser();
+        const {base, isPrivate} = options;
         // A visitor may have typed some of it, and the original, which would show that, may be gone.
-        const createIn = folder => create(folder, name, bytes, encoding, {untrusted: true}).catch(error => {
+        const createIn = folder => create(folder, name, bytes, encoding, {untrusted: true, conflict_of: base}).catch(error => {
             if (error.status !== 412) throw error;
         });
-        await createIn(this.file.parent_id ?? ownDrivePath()).catch(error => {
-            if (error.isTransient !== false) throw error;
+        await createIn(!isPrivate && this.file.parent_id || ownDrivePath()).catch(error => {
+            if (error.isTransient !== false || error.kind === "wider-audience") throw error;
             return createIn(ownDrivePath());
         });
     }

@@ -12,6 +12,8 @@
 // 4. Every save is conditional on the version that the document contains, so nothing is overwritten. An epoch that has
 //    ended is saved again only if the server dropped its state, so rule 2 covers all that we left since our last save.
 // 5. An editor keeps a draft until the file has its changes, whoever else has received them.
+// 6. A conflict copy has the whole old text, from which something may have been deleted before the file was shared. So it
+//    names the state that it comes from, and the server refuses it where a reader couldn't see that. The user decides then.
 
 import {splitName} from "../files/names.js";
 import {encodeDocument} from "../files/text-document.js";
@@ -54,12 +56,13 @@ export function changesToCarry(old, {content, lastSave, time}, theirs, {saveIDs,
  * @param {Editing.Server} server
  * @param {TextDocument} content
  * @param {string} text
+ * @param {Editing.CopyOptions} options
  */
-export async function createCopy(server, content, text) {
+export async function createCopy(server, content, text, options = {}) {
     const [stem, suffix] = splitName(server.name);
     const name = `${stem} (conflicted copy ${hash(text).slice(-10)})${suffix}`;
     const bytes = encodeDocument(content, text);
     const encoding = bytes && nameToRemember({...content, text});
-    await server.create(name, bytes ?? new TextEncoder().encode(text), encoding);
+    await server.create(name, bytes ?? new TextEncoder().encode(text), encoding, options);
     return name;
 }

@@ -45,7 +45,8 @@ export class Drafts {
     }
 
     list() {
-        return listDrafts(this.#server.user, this.#storage).filter(({file}) => file === this.#server.id);
+        const {user, id, formerID = id} = this.#server;
+        return listDrafts(user, this.#storage).filter(({file}) => file === id || file === formerID);
     }
 
     keyOf(id) {

@@ -220,13 +220,20 @@ class Editor {
         });
     }
 
-    async #showConflict({name, text, discard}) {
+    async #showConflict({name, refusal, text, discard, savePrivately}) {
         const cause = `“${this.#name}” was changed elsewhere, and the unsaved text couldn’t be merged.`;
         if (name !== null) return toast(`${cause} It is in “${name}”.`, {kind: "warning"});
-        const choice = await ask("Keep your text?", cause,
-            {text: "Discard", outcome: "discard"}, {text: "Download", outcome: "download", kind: "primary"});
+        const risk = refusal === "wider-audience" ? " A copy in this folder could show others text that was removed." : "";
+        const choice = await ask("Keep your text?", cause + risk, {text: "Discard", outcome: "discard"},
+            ...this.#session.file ? [{text: "Save to my files", outcome: "save"}] : [],
+            {text: "Download", outcome: "download", kind: "primary"});
         if (choice === "download") downloadText(text, this.#name);
-        if (choice) discard();
+        try {
+            if (choice === "save") toast(`Saved as “${await savePrivately()}”`);
+            if (choice) discard();
+        } catch (error) {
+            showError(error, "Couldn’t save a copy");
+        }
     }
 
     #setPreview(toggle, isOn) {

@@ -46,7 +46,7 @@ export class EditingSession extends EventTarget {
     #attempt = null;
     /** The first digits of the epochs in which peers may still save the changes that we have carried over. */
     #leftEpochs = new Set();
-    /** @type {{key: string, text: string}[]} Texts that have yet to become conflict copies. */
+    /** @type {{key: string, text: string, etag?: string}[]} Texts that have yet to become conflict copies. */
     #conflicts = [];
     /** @type {Peers | null} */
     #peers = null;
@@ -256,7 +256,7 @@ export class EditingSession extends EventTarget {
         leftEpochs.add(old.epoch.slice(0, epochDigits));
         const changes = changesToCarry(old, this.#base, saved.base.content, {saveIDs, leftEpochs, now: this.#clock.now()});
         if (!changes) {
-            const conflict = {key: this.#draftKey, text: old.text};
+            const conflict = {key: this.#draftKey, text: old.text, etag: this.#base.etag};
             this.#drafts.write(conflict);
             this.#conflicts.push(conflict);
             this.#draftKey = this.#drafts.keyOf(this.#randomDigits(16));
@@ -375,14 +375,15 @@ export class EditingSession extends EventTarget {
         while (this.#conflicts.length > 0 && !this.#is.closed) {
             const [conflict] = this.#conflicts;
             const discard = () => this.#drafts.remove(conflict);
-            const name = await createCopy(this.#server, this.content, conflict.text).catch(error => {
+            const copy = options => createCopy(this.#server, this.content, conflict.text, options);
+            const [name, refusal] = await copy({base: conflict.etag ?? "unknown"}).then(name => [name], error => {
                 if (error.isTransient !== false) throw error;
-                return null;
+                return [null, error.kind];
             });
             // If the copy was refused, the draft stays until the user discards it.
             if (name) discard();
             this.#conflicts.shift();
-            this.#emit("conflict", {name, text: conflict.text, discard});
+            this.#emit("conflict", {name, refusal, text: conflict.text, discard, savePrivately: () => copy({isPrivate: true})});
         }
     }
 

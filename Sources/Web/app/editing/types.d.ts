@@ -33,10 +33,15 @@ declare namespace Editing {
         state: Uint8Array, saveIDs: string[], isScanned?: boolean,
     };
     type Save = {etag: string, id: string, bytes: Uint8Array, state: Uint8Array, keeps: boolean, encoding: string | null};
+    /** A copy that the user didn't ask for has `base`, the ETag that its text comes from. `isPrivate`: in their own drive. */
+    type CopyOptions = {base?: string, isPrivate?: boolean};
 
     /** One file on the server, as one user reaches it. Its errors are `Problem`s. */
     interface Server {
+        /** Names the file in drafts, once it has been read. */
         id: string;
+        /** A visitor's drafts from 0.3.0 have the file's path instead. Their epoch shows whether they are this file's. */
+        formerID?: string;
         name: string;
         user: string;
         file: Item | null;
@@ -46,7 +51,7 @@ declare namespace Editing {
         /** Brings `file` up to date after a save. It never fails. */
         updateFile?(): Promise<void>;
         /** Creates another file, unless it exists. */
-        create(name: string, bytes: Uint8Array, encoding: string | null): Promise<void>;
+        create(name: string, bytes: Uint8Array, encoding: string | null, options: CopyOptions): Promise<void>;
         /** Returns null while the user isn't signed in. */
         connect(): WebSocket | null;
     }
@@ -56,8 +61,9 @@ declare namespace Editing {
      * - `text`, with `Change[]`: the text has changed, other than exactly as passed to `edit`. Apply them at once.
      * - `status` and `peers`: read the property again.
      * - `file`: a new version was saved or read, so `file` and `content` have changed.
-     * - `conflict`, with `{name, text, discard}`: unsaved text couldn't be merged with a write from outside, and is now
-     *   in the file `name`. If `name` is null, no copy could be created: offer `text` as a download, then call `discard()`.
+     * - `conflict`, with `{name, refusal, text, discard, savePrivately}`: unsaved text couldn't be merged with a write from
+     *   outside, and is now in the file `name`. If `name` is null, the copy was refused with the kind `refusal`: offer
+     *   `text` as a download, or `savePrivately()`, which returns a name. Then call `discard()`.
      */
     interface Session extends EventTarget {
         readonly text: string;

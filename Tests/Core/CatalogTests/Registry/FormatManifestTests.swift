@@ -11,6 +11,7 @@ import Wire
     private static let added: [UInt16: [String]] = [
         ClusterVersion.release01.rawValue: ["command 116 ", "query 115 ", "row 72"],
         ClusterVersion.release04.rawValue: [
+            "query 155 ",
             "command 256 ", "command 257 ", "row 55", "group-version ",
         ],
         ClusterVersion.release02.rawValue: [

@@ -104,6 +104,78 @@ import Testing
         }
     }
 
+    @Test func `a visitor's calls follow the item, but never out of the link`() throws {
+        try APIClient.run { _, ben in
+            let file = try await ben.create("ben/docs/a.txt", "old")
+            let link = try await ben.link(try await ben.id("ben/docs"), ["role": "editor"])
+            let (root, visitor) = (link.string("path"), ben.anonymous)
+            let item = try await visitor.get("\(root)/a.txt?text").string("item")
+            expectEqual("ben:\(item)", file)
+            try await ben.expect(200, "PATCH files/\(file)", ["name": "b.txt"])
+            _ = try await ben.create("ben/docs/a.txt", "new")
+            let url = "\(root)?text&item=\(item)"
+            let etag = try await visitor.get(url).string("etag")
+            try await visitor.saveText(200, "typed", at: url + "&", over: etag, id: 1)
+            expectEqual(try await ben.get("content/ben/docs/b.txt").text, "typed")
+            expectEqual(try await ben.get("content/ben/docs/a.txt").text, "new")
+
+            try await ben.expect(200, "PATCH files/\(file)", ["path": "ben/private.txt"])
+            try await visitor.saveText(404, "no", at: url + "&", over: etag, id: 2)
+            for other in [item, "1", "zzz", "", "%2F"] {
+                try await visitor.expect(404, "GET \(root)/a.txt?text&item=\(other)")
+            }
+        }
+    }
+
+    @Test func `a conflict copy is refused where a reader couldn't see its state`() throws {
+        try APIClient.run { _, ben in
+            var count = 0
+            func copy(_ status: Int, of etag: String, to folder: String) async throws {
+                count += 1
+                let base = etag.filter { $0 != "\"" }
+                try await ben.expect(
+                    status, "PUT content/ben/\(folder)/\(count)?conflict_of=\(base)", text: "c")
+            }
+            /// Replaces a file's text, and returns the ETag from before.
+            func replace(_ file: String) async throws -> String {
+                count += 1
+                let etag = try await ben.get("files/\(file)/text").string("etag")
+                try await ben.expect(200, "PUT content/\(file)", text: "version \(count)")
+                return etag
+            }
+            let file = try await ben.create("ben/docs/a.txt", "price")
+            let folder = try await ben.id("ben/docs")
+            let secret = try await replace(file)
+            for etag in [secret, "unknown"] { try await copy(201, of: etag, to: "docs") }
+            try await ben.grant("viewer", on: folder, to: "ada")
+            for etag in [secret, "unknown"] { try await copy(409, of: etag, to: "docs") }
+            let seen = try await replace(file)
+            try await copy(201, of: seen, to: "docs")
+
+            let moved = try await ben.create("ben/private/b.txt", "price")
+            let hidden = try await replace(moved)
+            try await copy(409, of: hidden, to: "docs")
+            try await ben.expect(200, "PATCH files/\(moved)", ["parent_id": "\(folder)"])
+            try await copy(409, of: hidden, to: "docs")
+            try await copy(201, of: hidden, to: "private")
+
+            // The next save replaces this one, so no version says when it ended.
+            let url = "files/\(try await ben.create("ben/notes/c.txt"))/text"
+            let opened = try await ben.get(url).string("etag")
+            let saved = try await ben.saveText(200, "price", at: url + "?", over: opened, id: 1)
+                .string("etag")
+            try await ben.saveText(200, "clean", at: url + "?", over: saved, id: 2)
+            try await ben.grant("viewer", on: try await ben.id("ben/notes"), to: "ada")
+            try await ben.expect(200, "PUT content/ben/notes/c.txt", text: "outside")
+            try await copy(409, of: saved, to: "notes")
+
+            _ = try await ben.link(folder)
+            try await copy(409, of: seen, to: "docs")
+            let current = try await ben.get("files/\(file)/text").string("etag")
+            try await copy(201, of: current, to: "docs")
+        }
+    }
+
     @Test func `a chosen encoding survives saves`() throws {
         try APIClient.run { _, ben in
             let file = try await ben.expect(201, "PUT content/ben/a.txt?encoding=koi8-r", text: "a")

@@ -105,6 +105,26 @@ import Testing
         }
     }
 
+    @Test func `no conflict copy shows a share what was replaced before it`() throws {
+        try DAVClient.run(.nextcloud) { dora, carl in
+            try await dora.create("top/", "top/a.txt")
+            let mac = try await Self.mac(of: dora)
+            let etag = try await mac.expect(200, "GET top/a.txt").requiredHeader("etag")
+            try await mac.api.wait(.milliseconds(100))
+            let seen = try await dora.expect(204, "PUT top/a.txt", "clean").requiredHeader("etag")
+            try await dora.share("top", with: carl)
+            try await dora.expect(204, "PUT top/a.txt", "later")
+
+            try await mac.expect(201, "PUT top/a.txt", "old and edited")
+            expectEqual(try await Self.copies(dora), ["old and edited"])
+            expectEqual(try await dora.list("top").filter { $0.path.contains("conflict") }.count, 0)
+            for (status, base) in [(409, etag), (201, seen)] {
+                try await dora.desktop.expect(
+                    status, "PUT top/copy.txt", "edited", headers: ["OC-ConflictBaseEtag": base])
+            }
+        }
+    }
+
     @Test func `listings, partial reads, moves and locks don't count as downloads`() throws {
         try Self.run { mac, other in
             try await Self.edit(on: mac)
