@@ -2040,7 +2040,7 @@ paths:
       summary: Find a save that a later one has replaced
       description: >
         A sync client may have downloaded a save that isn't among the file's versions. This confirms for 90 days that the
-        file once had that content, which is then no conflicting edit. The content itself is gone.
+        file once had that content, which is then no conflicting edit. The content itself can be read by its version ID for six hours.
       parameters:
         - {$ref: "#/components/parameters/id"}
         - {name: hash, in: path, required: true, schema: {type: string}, description: The save's `content_hash`}

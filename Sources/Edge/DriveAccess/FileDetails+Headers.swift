@@ -4,16 +4,13 @@ import Primitives
 
 /// Maps file attributes that S3 lacks to and from user metadata (`x-amz-meta-*`).
 extension FileDetails {
-    /// The modification time in seconds since the Unix epoch, as used by rclone and others.
-    private static let time = "mtime"
-    /// Either `true` or absent. The `holdfast` client reads them.
-    private static let (executable, ownerOnly) = ("executable", "owner-only")
-
     fileprivate var headers: [ObjectHeader] {
         let time = self.modifiedNanoseconds.map {
-            ObjectHeader(name: Self.time, value: Timestamp.decimalSeconds(nanoseconds: $0))
+            ObjectHeader(name: Self.timeHeader, value: Timestamp.decimalSeconds(nanoseconds: $0))
         }
-        let flags = [(Self.executable, self.isExecutable), (Self.ownerOnly, self.isOwnerOnly)]
+        let flags = [
+            (Self.executableHeader, self.isExecutable), (Self.ownerOnlyHeader, self.isOwnerOnly),
+        ]
         return (time.map { [$0] } ?? [])
             + flags.filter { $0.1 == true }.map { ObjectHeader(name: $0.0, value: "true") }
     }
@@ -21,12 +18,12 @@ extension FileDetails {
     mutating func read(_ headers: [ObjectHeader]) {
         for header in headers {
             switch header.name {
-            case Self.time:
+            case Self.timeHeader:
                 if let time = Timestamp.nanoseconds(ofDecimalSeconds: header.value) {
                     self.modifiedNanoseconds = time
                 }
-            case Self.executable: self.isExecutable = header.value == "true"
-            case Self.ownerOnly: self.isOwnerOnly = header.value == "true"
+            case Self.executableHeader: self.isExecutable = header.value == "true"
+            case Self.ownerOnlyHeader: self.isOwnerOnly = header.value == "true"
             default: continue
             }
         }

@@ -199,9 +199,9 @@ struct SlotMoveGroups {
         try world.send(world.storeThumbnail(of: path("\(folder)/a")))
         try world.send(world.storeDerived(.text, of: "\(folder)/a"))
         try world.change(world.put(path("\(folder)/b")))
-        for mark in 1...2 as ClosedRange<UInt8> {
-            try world.change(world.textSave("\(folder)/b", mark))
-        }
+        try world.confirmUpgrade()
+        try world.saveChunk("\(folder)/b", 1)
+        try world.change(world.textSave("\(folder)/b", 2))
         try world.change(world.delete(path("\(folder)/b")))
         try world.change(world.put(path("\(folder)/c.jpg")))
         #expect(try !world.tasks().isEmpty)

@@ -39,9 +39,12 @@ import Wire
         let target = try self.destination(in: tree)
         try tree.requireSpace(for: file.head.size, at: target)
         try entry.manifests.retain(file.head.manifest, in: self.drive)
-        let head = file.head.copied(as: entry.version, at: entry.now, self.attributes)
+        var head = file.head.copied(as: entry.version, at: entry.now, self.attributes)
         var details = self.details ?? file.details
         details.describeContent(as: file.details)
+        if self.attributes == nil {
+            head.attributes.removeOutdated(from: file.details, to: details)
+        }
         // The virus scan's verdict belongs to the content, so the copy shares it. Until there is
         // one, only `sender` shows that a stranger uploaded the file. A copy without it could be
         // read before the scan.

@@ -45,9 +45,13 @@ import Wire
         let access = target.access
         guard access.role >= .manager else { throw DriveRefusal.forbidden }
         guard !item.isFolder else { throw DriveRefusal.wrongKind }
+        let saves = try RetainedSaves(tree: tree).delete(
+            self.oldest...self.latest, of: item.number, seenWith: access)
+        guard let saves else { return .fileVersionsDeleted(count: 0, next: self.latest) }
         let cursor = tree.entry.view.scan(Tables.fileVersions.prefix(tree.name, item.number))
         cursor.seek(Tables.fileVersions[self.drive, item.number, self.latest])
-        var (count, rowsLeft) = (UInt32(0), Self.maxRows)
+        // Replaced saves aren't listed, so they count only if one was asked for.
+        var (count, rowsLeft) = (self.oldest == self.latest ? saves : 0, Self.maxRows)
         var next: VersionID?
         while let row = try cursor.next() {
             let version = try row.value()

@@ -222,7 +222,11 @@ import Primitives
     ) throws(StoreError) -> StoredFile? {
         guard let latest = item.file else { return nil }
         guard let version, version != latest.head.version else { return latest }
-        let older = try self.view.get(Tables.fileVersions[self.name, item.number, version])
+        var older = try self.view.get(Tables.fileVersions[self.name, item.number, version])
+        if older == nil {
+            older = try self.view.get(Tables.retainedSaves[self.name, item.number, version])?
+                .version
+        }
         return older.flatMap { $0.isReadable(by: subject, with: access) ? $0.file : nil }
     }
 }

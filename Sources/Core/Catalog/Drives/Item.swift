@@ -287,12 +287,4 @@ extension UInt64 {
         (self.fingerprint, self.hashProgress) = (other.fingerprint, other.hashProgress)
         self.encoding = other.encoding
     }
-
-    /// Takes the flags and the encoding that aren't declared from the file that this one replaces.
-    public mutating func inheritFlags(from old: FileDetails?) {
-        guard let old, !self.isSymbolicLink else { return }
-        self.isExecutable = self.isExecutable ?? old.isExecutable
-        self.isOwnerOnly = self.isOwnerOnly ?? old.isOwnerOnly
-        self.encoding = self.encoding ?? old.encoding?.inherited
-    }
 }

@@ -25,7 +25,7 @@ import Wire
     /// If set, the content is stored as an old version instead of the current one.
     public var imported: ImportedVersion?
     /// If set, the command also does what WebDAV would otherwise look up first: it requires an
-    /// editor, checks these conditions, and keeps the properties of the file that it replaces.
+    /// editor, and checks these conditions.
     public var conditions: SaveConditions?
     /// Only used if the content is an upload.
     public var blocks = SpanningBlocks()
@@ -81,7 +81,7 @@ import Wire
             try entry.uploads.discardFileUpload(name)
             try entry.uploads.assemble(parts, self.blocks, of: name)
         }
-        let stored = self.stored(as: manifest, over: found.item, in: tree)
+        let stored = self.file.stored(as: manifest, isInline: self.content.isInline, in: tree)
         if let upload, !upload.isImplicit {
             let name = UploadName(bucket: self.drive, id: upload.id)
             try entry.uploads.recordCompletion(stored.head, of: upload, in: name)
@@ -105,17 +105,6 @@ import Wire
         guard let upload = try view.fileUpload(name) else { return true }
         // Only `CompleteFileUpload` checks a plan.
         return upload.plan.mode == .openEnded && upload.user == self.subject.user
-    }
-
-    private func stored(
-        as manifest: ManifestID, over replaced: Item?, in tree: DriveTree
-    ) -> StoredFile {
-        var attributes = self.file.attributes
-        if self.conditions != nil, let before = replaced?.file?.head.attributes {
-            attributes.metadata = before.metadata.filter { $0.name == Self.propertiesHeader }
-        }
-        return self.file.stored(
-            as: manifest, isInline: self.content.isInline, attributes: attributes, in: tree)
     }
 
     private func checkLocksAndSpace(at found: FoundPath, in tree: DriveTree) throws {
@@ -182,7 +171,7 @@ extension FoundPath {
 
     /// Returns the file as the version that the current log entry writes.
     ///
-    /// - Parameter attributes: Replaces the file's own, for a command that keeps older ones.
+    /// - Parameter attributes: Replaces the file's own.
     func stored(
         as manifest: ManifestID, isInline: Bool, attributes: ObjectAttributes? = nil,
         in tree: DriveTree
@@ -218,13 +207,16 @@ extension DriveTree {
         {
             file.details.fingerprint = nil
         }
-        file.details.inheritFlags(from: found.item?.file?.details)
+        if let old = found.item?.file {
+            let isCopy = self.entry.command is CopyFile || self.entry.command is MoveItem
+            file = file.inheriting(from: old, isCopy: isCopy)
+        }
         if let before = found.item {
             try self.editing.fileWillChange(before.number)
             if keepsVersion {
                 try self.keepVersion(of: before, sharedBytes: sharedBytes)
-            } else if let head = before.file?.head {
-                try self.entry.manifests.releaseManifest(of: head, in: self.name)
+            } else {
+                try RetainedSaves(tree: self).add(before)
             }
             self.watch.noteOverwrite(of: before, with: file, in: found.folders)
             var item = before

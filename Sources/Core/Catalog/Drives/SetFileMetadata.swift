@@ -65,6 +65,7 @@ import Wire
             details.modifiedNanoseconds = self.modifiedNanoseconds
             head.attributes = self.attributes
         }
+        head.attributes.removeOutdated(from: file.details, to: details)
         return try tree.update("metadata", of: target, if: self.precondition) {
             $0.content = .file(StoredFile(head: head, details: details))
         }

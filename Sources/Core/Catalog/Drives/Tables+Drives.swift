@@ -41,6 +41,13 @@ extension Tables {
     static let replacedSaves = Table<Key3<InBucket, ItemNumber, HashBytes>, ReplacedSave>(
         0xe6, section: 75, paidBy: .changes, restore: .unchanged,
         lifespan: { Lifespan(from: $0.replaced, for: CatalogLimits.itemTombstoneLifetime) })
+    typealias SaveKey = Key3<InBucket, ItemNumber, Descending<VersionID>>
+    static let retainedSaves: Table<SaveKey, RetainedSave> = Table(
+        0x93, section: 77, paidBy: .changes, restore: .unchanged,
+        indexes: { IndexEntries(keys: $1.isUnscanned ? [Self.unscannedSaves[$0]] : []) },
+        lifespan: { Lifespan(from: $0.version.replaced, for: RetainedSave.lifetime) },
+        expire: RetainedSave.expire)
+    static let unscannedSaves: IndexTable<SaveKey> = Table(0x94, paidBy: .each(retainedSaves))
 
     // MARK: History
 

@@ -31,7 +31,8 @@ extension RowSchema: TableRegistry {
         Tables.pendingCopies.kind, Tables.chunksByMAC.kind, Tables.queuedAudit.kind,
         Tables.auditBacklogs.kind, Tables.auditBacklogsByDrive.kind,
         // Drives.
-        Tables.editing.kind, Tables.replacedSaves.kind,
+        Tables.editing.kind, Tables.replacedSaves.kind, Tables.retainedSaves.kind,
+        Tables.unscannedSaves.kind,
         Tables.drives.kind, Tables.items.kind, Tables.itemLocations.kind,
         Tables.filesByContent.kind, Tables.thumbnails.kind, Tables.itemChanges.kind,
         Tables.tombstones.kind, Tables.fileVersions.kind, Tables.trash.kind, Tables.history.kind,

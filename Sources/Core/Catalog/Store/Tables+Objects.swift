@@ -69,7 +69,8 @@ extension Tables {
 
     static let manifests = Table<Key2<InBucket, ManifestID>, Manifest>(
         in: CatalogFamilies.manifests, section: 12,
-        paidBy: [.bytes, .items, .history, .auxiliary, .derived], restore: .withoutHolders)
+        paidBy: [.bytes, .items, .history, .auxiliary, .derived, .each(retainedSaves)],
+        restore: .withoutHolders)
     /// The parts of manifests, by number. They follow their root, and move in its section.
     static let parts = Table<Key3<InBucket, ManifestID, UInt16>, ManifestPart>(
         in: CatalogFamilies.manifests,

@@ -245,7 +245,7 @@ extension DriveAccess {
             // Copy what the server adds to a stored file, so that only the client's part is
             // compared.
             details.author = located.item.author
-            details.inheritFlags(from: located.item.file?.details)
+            details.inherit(from: located.item.file?.details)
             guard let stored = located.item.file, stored.hasTrustedHashes else {
                 return .failure(DriveRefusal.changed)
             }

@@ -162,7 +162,7 @@ struct BulkUpload {
             }
             existing = present
             content.precondition = target.precondition
-            // New content keeps the file's WebDAV properties.
+            // The drive keeps the dead properties itself, unless the previous release leads it.
             content.attributes.metadata = DeadProperties(of: present.item).headers
         } else {
             existing = try await self.folder(of: item, in: drive, after: previous)

@@ -100,7 +100,7 @@ package enum FileMethods {
 
     package static func upload(to target: DAVTarget, _ request: DAVRequest) -> DriveAccess.Upload {
         var upload = DriveAccess.Upload(to: target.path, in: target.drive, by: request.subject)
-        // Overwriting a file preserves its dead properties.
+        // The drive keeps the dead properties itself, unless the previous release leads it.
         upload.attributes.metadata = DeadProperties(of: target.item).headers
         return upload
     }

@@ -13,6 +13,7 @@ import Wire
         ClusterVersion.release04.rawValue: [
             "query 155 ",
             "command 256 ", "command 257 ", "row 55", "group-version ",
+            "row 147", "row 148",
         ],
         ClusterVersion.release02.rawValue: [
             "grantee 4 ", "encrypted-url ", "unknown-age 101 ",

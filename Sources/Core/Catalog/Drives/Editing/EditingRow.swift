@@ -75,7 +75,7 @@ import Wire
     }
 }
 
-/// The trace of a save that a later one has replaced. Its content is gone.
+/// The trace of a save that a later one has replaced. It outlasts the `RetainedSave`.
 @Wire public struct ReplacedSave: WireMessage, Equatable {
     public let version: VersionID
     let replaced: Timestamp
@@ -110,6 +110,9 @@ struct EditingRows {
         if var row = try entry.view.get(Tables.editing[drive, item.number]) {
             try self.releaseState(of: &row)
             try entry.set(Tables.editing[drive, item.number], to: nil)
+        }
+        guard try RetainedSaves(tree: self.tree).delete(of: item.number) != nil else {
+            return false
         }
         let saves = entry.view.scan(Tables.replacedSaves.prefix(drive, item.number))
         while let row = try saves.next() {

@@ -6,7 +6,8 @@ import Wire
 ///
 /// Editors save every few seconds, which as versions would bury the file's history. So saves form
 /// *runs*. The first save of a run keeps what it overwrites as a version, and the others replace
-/// their predecessor. The drive ends a run, whatever its editors ask for:
+/// their predecessor, which becomes a `RetainedSave`. The drive ends a run, whatever its editors
+/// ask for:
 ///
 /// - after ten minutes, so text that was in the file for that long is always in some version;
 /// - at any other write, so only what a save has written is ever replaced;
@@ -63,10 +64,21 @@ import Wire
             throw DriveRefusal.forbidden
         }
         try self.check(target, in: tree)
-        for content in [self.content] + (self.state.map { [$0] } ?? []) {
+        for case (let content?, let previous) in [
+            (self.content, old.head), (self.state, row.state),
+        ]
+            as [(ObjectContent?, ObjectHead?)]
+        {
             guard content.sealedFor == tree.sealedFor else { return .bucketReplaced }
             if let chunk = try entry.chunks.markedChunk(in: content, of: self.drive.slot) {
                 return .chunkMarkedForDeletion(chunk)
+            }
+            // The edge has read one copy of each chunk. One that lacks others rules out all.
+            if let place = content.deduplication.shared.first, let previous,
+                let chunk = content.manifest.chunks?[Int(place)],
+                try !entry.chunks.mayReuseParts(of: previous.manifest, in: self.drive)
+            {
+                return .chunkMarkedForDeletion(chunk.name)
             }
         }
         let hash = old.hasTrustedHashes ? old.details.contentHash : nil
@@ -123,22 +135,27 @@ import Wire
         _ target: AuthorizedItem, _ old: StoredFile, _ row: inout EditingRow, in tree: DriveTree
     ) throws -> DriveOutcome {
         let entry = tree.entry
-        let run = row.run.flatMap { self.continues($0, over: old, at: entry.now) ? $0 : nil }
+        // `sender` hashes the name, and tells a link's visitors from its creator, as whom they act.
+        let saver = ItemWeight.sender(self.subject.user, kind: self.subject.link == nil ? 0 : 1)
+        var run = row.run.flatMap { self.continues($0, over: old, at: entry.now) ? $0 : nil }
+        // If this save is infected, only a version would have the text that others have saved.
+        if tree.scans.policy?.isOn == true, run?.savers != [saver],
+            try !RetainedSaves(tree: tree).admits(old)
+        {
+            run = nil
+        }
         try tree.requireSpace(
             for: self.file.size, at: target.path, sharedBytes: run == nil ? 0 : old.head.size)
         var file = self.file.stored(
             as: ManifestID(entry.version), isInline: self.content.manifest.isInline,
-            attributes: old.head.attributes, in: tree)
+            attributes: ObjectAttributes(contentType: self.mediaType(of: old)), in: tree)
         let head = file.head
         file.details.encoding = file.details.encoding ?? old.details.encoding
-        file.details.createdSeconds = old.details.createdSeconds
         try entry.manifests.add(self.content, as: head.manifest, in: self.drive)
 
         var (subject, next) = (self.subject, run ?? EditingRow.Run(start: entry.now))
-        // The audit log gets one entry for each user who saves during a run. `sender` hashes the
-        // name, and tells a link's visitors from its creator, as whom they act. A subject without
-        // an origin isn't audited.
-        let saver = ItemWeight.sender(subject.user, kind: subject.link == nil ? 0 : 1)
+        // The audit log gets one entry for each user who saves during a run. A subject without an
+        // origin isn't audited.
         if next.savers.contains(saver) { subject.origin = nil } else { next.savers.append(saver) }
         // `store` releases the old state. The first save of a run wakes webhooks and search like
         // any write, and so is settled. Later ones leave that to the row's expiry, as in `touch`.
@@ -157,6 +174,14 @@ import Wire
         return try tree.editing.quietly {
             try tree.store(file, at: target.path, .refused, by: subject, keepsVersion: false)
         }
+    }
+
+    /// Returns the type that a save declares. An editor changes a file's text, but not its format,
+    /// which a name such as `README` doesn't tell. The old `charset` may no longer be true.
+    private func mediaType(of old: StoredFile) -> String? {
+        let type = old.head.attributes.contentType
+        guard let type, self.file.details.encoding != nil else { return type }
+        return String(repairing: Array(type.utf8.prefix { $0 != UInt8(ascii: ";") }))
     }
 
     private func continues(_ run: EditingRow.Run, over old: StoredFile, at now: Timestamp) -> Bool {

@@ -36,6 +36,14 @@ import Wire
         if self.after == nil, let due = try self.due(current, under: policy, view) {
             return .found(due)
         }
+        // Even one that has got a verdict through a copy, since only `RecordScan` takes it off the
+        // list.
+        if self.after == nil,
+            let id = try view.scan(Tables.unscannedSaves.prefix(name, number)).next()?.fields().2,
+            let save = try view.get(Tables.retainedSaves[name, number, id])
+        {
+            return .found(try self.found(save.version.file, under: policy, view))
+        }
         let versions = view.scan(
             Tables.fileVersions.prefix(name, number).after(self.after.map { (name, number, $0) }))
         var last = self.after
@@ -55,9 +63,15 @@ import Wire
     private func due(_ stored: StoredFile, under policy: ScanPolicy, _ view: CatalogView)
         throws(StoreError) -> FoundDueContent?
     {
+        let row = try view.drive(self.file.drive).scanRow(of: stored, self.file.number)
+        guard row.isDue(under: policy) else { return nil }
+        return try self.found(stored, under: policy, view)
+    }
+
+    private func found(_ stored: StoredFile, under policy: ScanPolicy, _ view: CatalogView)
+        throws(StoreError) -> FoundDueContent
+    {
         let (head, drive) = (stored.head, self.file.drive)
-        guard try view.drive(drive).scanRow(of: stored, self.file.number).isDue(under: policy)
-        else { return nil }
         return FoundDueContent(
             target: DueContent(
                 file: self.file, content: head.manifest, sizeBytes: head.size,
@@ -98,16 +112,16 @@ import Wire
         // A task may run twice, at scanners with different signatures. A finding always counts, but
         // a late `OK` must not undo one.
         let isCurrent = target.generation == policy.generation
-        guard self.result.isInfected || (isCurrent && old.isDue(under: policy)) else {
-            return .workRecorded
-        }
         var row = old
-        (row.verdict, row.item) = (old.verdict.updated(by: self.result), target.file.number)
-        row.generation = policy.generation
-        try tree.scans.replace(old, with: row, of: target.content)
+        if self.result.isInfected || (isCurrent && old.isDue(under: policy)) {
+            (row.verdict, row.item) = (old.verdict.updated(by: self.result), target.file.number)
+            row.generation = policy.generation
+            try tree.scans.replace(old, with: row, of: target.content)
+        }
         if case .infected(let signature) = row.verdict, !old.verdict.isInfected {
             try tree.scans.report(signature, in: row.item)
         }
+        try RetainedSaves(tree: tree).note(row.verdict, on: target.content, of: target.file.number)
         return .workRecorded
     }
 }

@@ -120,6 +120,9 @@ struct RowLinks {
             let drive = try Tables.fileVersions.fields(ofKey: row.key).0
             let version = try FileVersion(decoding: row.value)
             self.name(Tables.manifests[drive, version.file.head.manifest])
+        } else if kind === Tables.retainedSaves.kind {
+            let (drive, _, version) = try Tables.retainedSaves.fields(ofKey: row.key)
+            self.name(Tables.manifests[drive, ManifestID(version)])
         } else if kind === Tables.fileUploads.kind {
             let (drive, id) = try Tables.fileUploads.fields(ofKey: row.key)
             for range in try FileUpload(decoding: row.value).received.ranges {
