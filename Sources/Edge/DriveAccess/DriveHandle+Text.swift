@@ -64,14 +64,24 @@ extension DriveHandle {
     }
 
     /// Stores a file's bytes and its editing state, which may be empty, with one command.
+    ///
+    /// - Parameter previous: The file and state whose unchanged chunks are reused.
     package func save(
-        _ bytes: [UInt8], state: [UInt8], _ save: TextSave, on loop: any EventLoop
+        _ bytes: [UInt8], state: [UInt8], _ save: TextSave, over previous: EditedFile? = nil,
+        on loop: any EventLoop
     ) async throws -> LocatedItem {
         let (bucket, bodies) = (try await self.open(), self.access.objects.bodies)
         let sender = LiveSubject(self.subject, self.access)
-        let stateRows =
-            state.isEmpty ? [] : [try await self.writeRow(state, in: bucket, on: loop).row]
-        let (body, row) = try await self.writeRow(bytes, in: bucket, on: loop)
+        var stateRows: [BodyRow] = []
+        if state.count > bodies.inlineBytes {
+            let written = try await bodies.write(
+                state, revising: previous?.state, in: bucket, on: loop, deadline: self.deadline())
+            stateRows = [written.row]
+        } else if !state.isEmpty {
+            stateRows = [try await self.writeInline(state, in: bucket, on: loop).row]
+        }
+        let (body, row) = try await self.writeText(
+            bytes, revising: previous?.file.object, in: bucket, on: loop)
         // `submit` tests only the text's chunks, and the state's are older.
         let stateContent = try await bodies.secured(stateRows, in: bucket, on: loop).first?
             .content(in: bucket)
@@ -92,11 +102,28 @@ extension DriveHandle {
         case .itemChanged(let located): return located
         case .driveRefused(let refusal): throw refusal
         case .bucketReplaced: throw self.access.objects.buckets.bucketReplaced(bucket)
-        case .chunkMarkedForDeletion: throw bodies.lateCommit()
+        case .chunkMarkedForDeletion:
+            guard previous != nil else { throw bodies.lateCommit() }
+            return try await self.save(bytes, state: state, save, on: loop)
         }
     }
 
-    private func writeRow(
+    /// Stores even a short text as a chunk, which a download can still read after the next save.
+    private func writeText(
+        _ bytes: [UInt8], revising previous: FoundObject?, in bucket: OpenBucket,
+        on loop: any EventLoop
+    ) async throws -> (body: WrittenBody, row: BodyRow) {
+        let bodies = self.access.objects.bodies
+        do {
+            return try await bodies.write(
+                bytes, revising: previous, in: bucket, on: loop, deadline: self.deadline())
+        } catch  where bytes.count <= bodies.inlineBytes {
+            // A note is saved even if the stores are full, or the upload volume is used up.
+            return try await self.writeInline(bytes, in: bucket, on: loop)
+        }
+    }
+
+    private func writeInline(
         _ bytes: [UInt8], in bucket: OpenBucket, on loop: any EventLoop
     ) async throws -> (body: WrittenBody, row: BodyRow) {
         let bodies = self.access.objects.bodies
@@ -106,12 +133,7 @@ extension DriveHandle {
             BytesSource(bytes), declared,
             for: BodyDestination(key: OpenFileUpload.key, bucket: bucket),
             on: loop, deadline: self.deadline())
-        switch body.content {
-        case .row(let row): return (body, row)
-        case .upload(let long):
-            // It takes chunks of less than 64 KiB to get here.
-            bodies.abandon(long, on: loop)
-            throw AccessError.bodyTooLarge(limitBytes: body.sizeBytes - 1)
-        }
+        guard case .row(let row) = body.content else { brokenInvariant("an inline body is a row") }
+        return (body, row)
     }
 }

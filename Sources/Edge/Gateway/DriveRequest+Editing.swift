@@ -132,9 +132,13 @@ extension DriveRequest {
         if edited.file.object != nil, item.change != save.base, !edited.saveIDs.contains(save.id) {
             throw DriveRefusal.changed
         }
-        try await self.exchange.memory.reserve(forDocumentOf: body.count, growth: 0)
+        // The previous text, and then its state, is read to find what is unchanged.
+        let previous = max(edited.file.object?.head.size ?? 0, edited.state?.head.size ?? 0)
+        try await self.exchange.memory.reserve(
+            forDocumentOf: body.count + min(Int(clamping: previous), limit), growth: 0)
         let saved = try await self.drive(name).save(
-            Array(body[..<size]), state: Array(body[size...]), save, on: self.exchange.loop)
+            Array(body[..<size]), state: Array(body[size...]), save, over: edited,
+            on: self.exchange.loop)
         return SavedTextDocument(etag: "\"\(saved.item.etag)\"")
     }
 

@@ -49,7 +49,7 @@ extension BodyWriter {
     }
 
     /// Stores each body as one chunk. A body with a wrong checksum reaches no store.
-    private func write(
+    func write(
         small bodies: [BufferedBody], in open: OpenBucket, _ loop: any EventLoop,
         _ deadline: Instant
     ) async throws -> [Result<WrittenBody, any Error>] {

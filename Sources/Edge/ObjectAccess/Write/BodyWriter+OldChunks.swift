@@ -20,7 +20,7 @@ extension BodyWriter {
         _ chunks: [StoredChunk], in slot: Slot, on loop: any EventLoop
     ) async throws -> [Int] {
         let bound = loop.now - Self.trustedAge
-        let old = chunks.indices.filter { chunks[$0].since < bound }
+        let old = chunks.indices.filter { chunks[$0].since < bound && !chunks[$0].isReused }
         guard !old.isEmpty, !PlantedBug.countRetiredHolders.isPlanted else { return [] }
         let (cluster, references) = (self.cluster, old.map { chunks[$0].reference })
         // One silent holder must not hold up the commit, and busy ones must not fail it.

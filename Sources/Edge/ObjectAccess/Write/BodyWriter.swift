@@ -191,7 +191,7 @@ package struct BodyWriter: Sendable {
         // unknown outcome, the chunks may belong to an object.
         var isStored = false
         defer {
-            let bytes = chunks.reduce(0) { $0 + UInt64($1.reference.plainLength) }
+            let bytes = chunks.reduce(0) { $0 + UInt64($1.isReused ? 0 : $1.reference.plainLength) }
             if !isStored { self.discard(bytes, sentTo: bucket.bucket) }
         }
         var deadline = deadline
@@ -204,8 +204,12 @@ package struct BodyWriter: Sendable {
             isStored = outcome.isStored
             // Only the refusal of a chunk is retried, since then nothing was committed. It names
             // just the first such chunk, so all are tested again with the new layout.
-            guard outcome.markedChunk != nil else { return outcome }
+            guard let refused = outcome.markedChunk else { return outcome }
             try await self.agreeOnLayout(for: bucket.bucket.name, on: loop, by: deadline)
+            // Only the caller can replace a reused chunk, or one of another body.
+            guard chunks.contains(where: { $0.reference.name == refused && !$0.isReused }) else {
+                return outcome
+            }
         }
         throw self.lateCommit()
     }
@@ -261,7 +265,8 @@ package struct BodyWriter: Sendable {
     private func misplaced(_ chunks: [StoredChunk]) -> [Int] {
         let rule = self.holderRule
         return chunks.indices.filter { place in
-            !rule.accepts(chunks[place].reference.holders, placedBy: chunks[place].placedBy)
+            !chunks[place].isReused
+                && !rule.accepts(chunks[place].reference.holders, placedBy: chunks[place].placedBy)
         }
     }
 
@@ -304,23 +309,29 @@ package struct BodyWriter: Sendable {
         _ chunk: StoredChunk, of bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
     ) async throws -> StoredChunk {
         let size = Int(chunk.reference.plainLength)
-        let oldKey = FrameSealing.key(of: chunk.reference.name, bucketKey: bucket.key)
-        guard let layout = SealedLayout(plainBytes: size),
-            let request = FrameRequest(0..<layout.frameCount, of: chunk.reference, key: oldKey)
-        else { throw AccessError.broken("chunk \(chunk.reference.name) is empty") }
         let permit = try await self.takeMemory(size, on: loop, by: deadline)
         defer { self.budget.release(permit) }
-        let slot = bucket.bucket.name.slot
         let plain: [UInt8]
         do {
-            plain = try await self.chunkReader.read(
-                request, in: slot, on: loop, deadline: deadline
-            ).plain
+            plain = try await self.read(chunk.reference, of: bucket, on: loop, deadline: deadline)
         } catch AccessError.unreadable {
             // Nothing was acknowledged, so this isn't damage: the client still has the content.
             throw AccessError.unavailable("the stores with a part of this upload are gone")
         }
         return try await self.store(plain: plain, in: bucket, on: loop, deadline: deadline)
+    }
+
+    /// Returns the plaintext of a whole chunk, from its stores and not from a cache.
+    func read(
+        _ chunk: ChunkReference, of bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
+    ) async throws -> [UInt8] {
+        let key = FrameSealing.key(of: chunk.name, bucketKey: bucket.key)
+        guard let layout = SealedLayout(plainBytes: Int(chunk.plainLength)),
+            let request = FrameRequest(0..<layout.frameCount, of: chunk, key: key)
+        else { throw AccessError.broken("chunk \(chunk.name) is empty") }
+        let slot = bucket.bucket.name.slot
+        return try await self.chunkReader.read(request, in: slot, on: loop, deadline: deadline)
+            .plain
     }
 
     private func store(

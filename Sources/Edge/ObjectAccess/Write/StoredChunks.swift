@@ -17,6 +17,8 @@ package struct StoredChunk: Sendable {
     let sealed: Timestamp
     /// That moment on the edge's monotonic clock, for the edge's own time limits.
     let since: Instant
+    /// Whether an earlier version has the chunk. The group then judges it, by its row.
+    var isReused = false
 
     /// Returns the chunk with the hashes of the block that it ends, or without any.
     ///
@@ -103,11 +105,13 @@ extension ObjectContent {
     init(_ chunks: [StoredChunk], sealedFor version: VersionID) {
         // If one chunk was placed by layout 7 and the others by 8, the commit must say 7. The group
         // then has the placement repaired. With 8, that chunk would count as being on its homes.
-        let placedBy: LayoutVersion? = chunks.map(\.placedBy).min()
+        let new = chunks.filter { !$0.isReused }
+        let placedBy: LayoutVersion? = new.map(\.placedBy).min()
+        let shared: [UInt16] = chunks.indices.filter { chunks[$0].isReused }.map { UInt16($0) }
         self.init(
             .chunks(chunks.map(\.reference)), placedBy: placedBy ?? .none, sealedFor: version,
             // The group refuses new chunks that are older than 6 hours, which may have been
             // deleted. With a later time, it could commit a file whose first chunk is gone.
-            oldestSealed: chunks.map(\.sealed).min())
+            oldestSealed: new.map(\.sealed).min(), deduplication: Deduplication(shared: shared))
     }
 }
