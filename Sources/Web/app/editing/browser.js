@@ -28,8 +28,8 @@ export async function openSession(server) {
     const {signal} = controller;
     session.addEventListener("close", () => controller.abort());
     // Phones discard a hidden page without another event.
-    document.addEventListener("visibilitychange", () => document.hidden ? session.keepDraft() : session.refresh(), {signal});
-    addEventListener("pagehide", () => session.keepDraft(), {signal});
+    document.addEventListener("visibilitychange", () => document.hidden ? session.keepDraft(true) : session.refresh(), {signal});
+    addEventListener("pagehide", () => session.keepDraft(true), {signal});
     for (const type of ["online", "offline"]) addEventListener(type, () => session.refresh(), {signal});
     return session;
 }

@@ -5,7 +5,7 @@ import {convertToUTF8, encodeDocument} from "../files/text-document.js";
 import {maxTextBytes} from "../files/text-encoding.js";
 import {changesToCarry, createCopy, epochDigits} from "./carry-over.js";
 import {applyChanges, changesBetween} from "./changes.js";
-import {Drafts, fromBase64, toBase64} from "./drafts.js";
+import {Drafts, fromBase64} from "./drafts.js";
 import {Peers, epochBytes} from "./peers.js";
 import {concatenate} from "./channel.js";
 import {ScanWait, readScanned} from "./scan-wait.js";
@@ -23,7 +23,7 @@ import {nameToRemember, parseVersion} from "./version.js";
 const [saveMilliseconds, takeoverMilliseconds, maxTakeoverRank] = [2_000, 3_000, 5];
 /** A scan triples the commands of a save, and others may be unable to read the file until it ends. So saves are rarer. */
 const scannedSaveMilliseconds = 4_000;
-const [readMilliseconds, draftMilliseconds] = [200, 300];
+const [readMilliseconds, draftMilliseconds, snapshotMilliseconds] = [200, 300, 30_000];
 const [minRetryMilliseconds, maxRetryMilliseconds] = [500, 15_000];
 const maxStateBytes = 4 << 20;
 /** Bounds the requests of one turn while others keep writing. */
@@ -158,19 +158,20 @@ export class EditingSession extends EventTarget {
         return createCopy(this.#server, this.content, this.#shared.text);
     }
 
-    /** Writes or removes the draft now. Call it before the page is unloaded. */
-    keepDraft() {
+    /** Writes or removes the draft now. Call it with `true` before the page is unloaded. */
+    keepDraft(hasStopped = false) {
         if (this.#is.closed) return;
         const [shared, key] = [this.#shared, this.#draftKey];
-        if (!shared.hasOwnChanges) this.#drafts.remove({key});
-        this.#is.kept = !shared.hasOwnChanges || this.#drafts.write(
-            {key, text: shared.text, epoch: shared.epoch, etag: this.#base.etag, state: toBase64(shared.encode())});
+        if (!shared.hasOwnChanges) this.#drafts.remove({key}, {keepsSnapshot: !hasStopped});
+        this.#is.kept = !shared.hasOwnChanges || this.#drafts.update({key, etag: this.#base.etag}, shared);
+        if (shared.hasOwnChanges) this.#timers.cancel("snapshot");
+        else if (this.#is.drafted) this.#timers.start("snapshot", snapshotMilliseconds, () => this.keepDraft(true));
         this.#is.drafted = shared.hasOwnChanges && this.#is.kept;
     }
 
     close({discards = false} = {}) {
         if (discards) this.#drafts.remove({key: this.#draftKey});
-        else this.keepDraft();
+        else this.keepDraft(true);
         this.#is.closed = true;
         this.#timers.close();
         this.#peers?.close();
@@ -205,7 +206,7 @@ export class EditingSession extends EventTarget {
      * @param {Editing.Draft} draft
      */
     #restore(draft) {
-        const isRestored = draft.epoch === this.#shared.epoch && this.#shared.inherit(fromBase64(draft.state));
+        const isRestored = draft.epoch === this.#shared.epoch && this.#shared.inherit(...[draft.state, draft.update ?? []].flat().map(fromBase64));
         if (!isRestored && draft.text !== this.content.text) return void this.#conflicts.push(draft);
         this.keepDraft();
         // The old draft goes only once ours is written, so that the text is in storage at every

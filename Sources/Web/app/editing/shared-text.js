@@ -170,12 +170,13 @@ export class SharedText {
         return integrate(this.#Y, this.#shared, update);
     }
 
-    /** Applies a draft's state, whose changes count as this editor's from now on. Returns false if it is damaged. */
-    inherit(state) {
-        if (!documentOf(this.#Y, state)) return false;
+    /** Applies a draft's state and updates, whose changes count as this editor's from now on. Returns false if it is damaged. */
+    inherit(...updates) {
+        const doc = documentOf(this.#Y, ...updates);
+        if (!doc) return false;
         const own = transaction => this.#own(transaction);
         this.#shared.on("afterTransaction", own);
-        const isComplete = this.receive(state);
+        const isComplete = this.receive(this.#Y.encodeStateAsUpdate(doc));
         this.#shared.off("afterTransaction", own);
         this.hasInherited = this.hasOwnChanges;
         return isComplete;

@@ -23,7 +23,7 @@ declare namespace Editing {
     type Status = {state: State, message: string, hasUnsaved: boolean, isKept: boolean};
 
     /** Unsaved text in this browser. `listDrafts(user)` and `removeDrafts(user)` in drafts.js are for sign-out. */
-    type Draft = {key: string, file: string, name: string, text: string, epoch?: string, etag?: string, state?: string};
+    type Draft = {key: string, file: string, name: string, text: string, epoch?: string, etag?: string, state?: string, update?: string};
 
     /** `after` starts a timer, and returns the function that cancels it. */
     type Clock = {now(): number, random(): number, after(milliseconds: number, task: () => void): () => void};
