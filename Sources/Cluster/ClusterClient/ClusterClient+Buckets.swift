@@ -97,11 +97,16 @@ extension ClusterClient {
         let batches = self.split(Array(queries.enumerated())) {
             $0.element.slot ?? Slot(rawValue: 0)
         }
-        let results = await batches.concurrentMap(limit: Self.maxGroupsAtOnce) { group, batch in
-            let results = await self.query(batch.map(\.element), in: group, deadline: deadline)
-            return Array(zip(batch.map(\.offset), results))
-        }
-        return results.joined().sorted { $0.0 < $1.0 }.map { $0.1 }
+        do {
+            let results = try await PageCollection.read(by: deadline) {
+                await batches.concurrentMap(limit: Self.maxGroupsAtOnce) { group, batch in
+                    let queries = batch.map(\.element)
+                    let results = await self.query(queries, in: group, deadline: deadline)
+                    return Array(zip(batch.map(\.offset), results))
+                }
+            }
+            return results.joined().sorted { $0.0 < $1.0 }.map { $0.1 }
+        } catch { return queries.map { _ in .failure(.overloaded(.requestMemory)) } }
     }
 
     private func query<Q: Query>(_ queries: [Q], in group: GroupID?, deadline: Instant) async

@@ -117,13 +117,15 @@ package final class DriveAccess: Sendable {
     package func all<Q: PagedQuery, Element>(
         _ query: Q, limit: Int = CatalogLimits.listPage, deadline: Instant
     ) async throws -> [Element] where Q.Answer == Page<Element, KeySuffix> {
-        var (query, elements) = (query, [Element]())
-        repeat {
-            let page = try await self.query(query, deadline: deadline)
-            elements += page.prefix(limit - elements.count)
-            query.after = page.next
-        } while query.after != nil && elements.count < limit
-        return elements
+        try await PageCollection.read(by: deadline) {
+            var (query, elements) = (query, [Element]())
+            repeat {
+                let page = try await self.query(query, deadline: deadline)
+                elements += page.prefix(limit - elements.count)
+                query.after = page.next
+            } while query.after != nil && elements.count < limit
+            return elements
+        }
     }
 
     /// Submits a command and returns its outcome.

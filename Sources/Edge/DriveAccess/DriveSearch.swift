@@ -139,11 +139,21 @@ package struct DriveSearch: Sendable {
         return queries
     }
 
-    /// Asks the drives concurrently. The result doesn't depend on the order of their answers.
     private func merging(
         _ queries: [SearchQuery], into empty: Page, _ deadline: Instant
     ) async throws -> Page {
-        let page = try await withThrowingTaskGroup(
+        let page = try await PageCollection.read(by: deadline) {
+            try await self.asking(queries, into: empty, deadline)
+        }
+        if let failure = page.failure, page.results.isEmpty { throw failure }
+        return await self.checkingCandidates(of: page)
+    }
+
+    /// Asks the drives concurrently. The result doesn't depend on the order of their answers.
+    private func asking(
+        _ queries: [SearchQuery], into empty: Page, _ deadline: Instant
+    ) async throws -> Page {
+        try await withThrowingTaskGroup(
             of: (BucketName, Result<SearchPage, any Error>).self, returning: Page.self
         ) { group in
             var page = empty
@@ -163,8 +173,6 @@ package struct DriveSearch: Sendable {
             }
             return page
         }
-        if let failure = page.failure, page.results.isEmpty { throw failure }
-        return await self.checkingCandidates(of: page)
     }
 
     private var emptyPage: Page {

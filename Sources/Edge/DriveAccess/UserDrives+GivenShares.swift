@@ -2,11 +2,14 @@ import Catalog
 import IORuntime
 import ObjectAccess
 import Primitives
+import Wire
 
 /// Lists the grants and links of several drives, drive by drive, and grants first.
 extension UserDrives {
     /// The number of drives that are read together. Each may answer with a full page.
     private static let drivesPerStep = 100
+    /// The number of items that are looked up together. Their paths may have 2 MB.
+    private static let itemsPerStep = 128
 
     /// Returns a page of the grants and links in the drives that the user owns, and of their own
     /// links in the others that they have as a whole. Deleted items are left out.
@@ -49,15 +52,25 @@ extension UserDrives {
         var read = try await self.page(
             of: sources, after: cursor, limit: limit + 1, where: isWanted)
         var shares = try await self.changeable(among: read.items)
-        while shares.count <= limit, let after = read.next {
+        while Self.fittingCount(of: shares, limit: limit) == shares.count, let after = read.next {
             read = try await self.page(
                 of: Array(sources.drop { $0.drive != after.drive }), after: after,
                 limit: CatalogLimits.listPage, where: isWanted)
             shares += try await self.changeable(among: read.items)
         }
-        var page = Page<ItemShare, ItemShare.Cursor>(Array(shares.prefix(limit)))
-        if shares.count > limit { page.next = ItemShare.Cursor(after: shares[limit - 1].access) }
+        let count = Self.fittingCount(of: shares, limit: limit)
+        var page = Page<ItemShare, ItemShare.Cursor>(Array(shares.prefix(count)))
+        if shares.count > count { page.next = ItemShare.Cursor(after: shares[count - 1].access) }
         return page
+    }
+
+    /// Returns how many of the first shares fit on a page. One always does.
+    private static func fittingCount(of shares: [ItemShare], limit: Int) -> Int {
+        var sizeBytes = 0
+        return shares.prefix(limit).prefix { share in
+            sizeBytes += share.located.encoded.count
+            return sizeBytes <= CatalogLimits.pageBytes
+        }.count
     }
 
     private func changeable(among shares: [ItemShare]) async throws -> [ItemShare] {
@@ -97,6 +110,7 @@ extension UserDrives {
     }
 
     /// Reads a page, and leaves out the shares whose items are deleted or hidden from the subject.
+    /// It ends with the share that exceeds `CatalogLimits.pageBytes`.
     private func page(
         of sources: [Source], after cursor: ItemShare.Cursor?, limit: Int,
         where isWanted: (ItemShare.Access) -> Bool
@@ -109,12 +123,20 @@ extension UserDrives {
         var page = Page<ItemShare, ItemShare.Cursor>()
         guard !found.isEmpty else { return page }
         if found.count > limit { page.next = ItemShare.Cursor(after: found[limit - 1]) }
-        let items = try await self.locatedItems(of: found.prefix(limit).map(\.item))
         let rules = try await self.access.query(DriveRulesQuery(), deadline: self.deadline).links
-        for var access in found.prefix(limit) {
-            guard let located = items[access.item] else { continue }
-            if case .link(let link) = access { access = .link(rules.limiting(link)) }
-            page.items.append(ItemShare(access: access, located: located))
+        var sizeBytes = 0
+        for step in Array(found.prefix(limit)).batches(of: Self.itemsPerStep) {
+            let items = try await self.locatedItems(of: step.map(\.item))
+            for var access in step {
+                guard let located = items[access.item] else { continue }
+                if sizeBytes > CatalogLimits.pageBytes {
+                    page.next = page.last.map { ItemShare.Cursor(after: $0.access) }
+                    return page
+                }
+                if case .link(let link) = access { access = .link(rules.limiting(link)) }
+                page.items.append(ItemShare(access: access, located: located))
+                sizeBytes += located.encoded.count
+            }
         }
         return page
     }

@@ -24,7 +24,7 @@ package struct UserDrives: Sendable {
     }
 
     /// A copy with a short deadline, for a lookup that the request can do without.
-    package var briefly: Self {
+    private var briefly: Self {
         var copy = self
         copy.deadline = min(self.deadline, self.access.environment.now + Self.briefTimeout)
         return copy
@@ -47,20 +47,22 @@ package struct UserDrives: Sendable {
     func elements<Q: PagedQuery, Row, Element>(
         of queries: [Q], limit: Int, _ transform: (Q, Row) -> Element?
     ) async throws -> [[Element]] where Q.Answer == Page<Row, KeySuffix> {
-        var (queries, unfinished) = (queries, Array(queries.indices))
-        var lists = [[Element]](repeating: [], count: queries.count)
-        while !unfinished.isEmpty {
-            let pages = try await self.answers(to: unfinished.map { queries[$0] })
-            for (index, page) in zip(unfinished, pages) {
-                let query = queries[index]
-                let elements: [Element] = (page?.items ?? []).compactMap { transform(query, $0) }
-                let missing = limit - lists[index].count
-                lists[index] += elements.prefix(missing)
-                queries[index].after = page?.next
+        try await PageCollection.read(by: self.deadline) {
+            var (queries, unfinished) = (queries, Array(queries.indices))
+            var lists = [[Element]](repeating: [], count: queries.count)
+            while !unfinished.isEmpty {
+                let pages = try await self.answers(to: unfinished.map { queries[$0] })
+                for (index, page) in zip(unfinished, pages) {
+                    let (query, rows) = (queries[index], page?.items ?? [])
+                    let elements: [Element] = rows.compactMap { transform(query, $0) }
+                    let missing = limit - lists[index].count
+                    lists[index] += elements.prefix(missing)
+                    queries[index].after = page?.next
+                }
+                unfinished.removeAll { queries[$0].after == nil || lists[$0].count >= limit }
             }
-            unfinished.removeAll { queries[$0].after == nil || lists[$0].count >= limit }
+            return lists
         }
-        return lists
     }
 
     /// Returns the user's notifications, newest first. That of a share ends with the share.

@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Gateway
 import Wire
 
@@ -21,13 +22,18 @@ struct RequestedPage<Element, Cursor: WireMessage> {
         let maxLimit = CatalogLimits.listPage
         let limit = try request.number("limit", in: 1...maxLimit, default: maxLimit)
         self.isExpected = request.parameter("limit") != nil || request.parameter("cursor") != nil
-        self.next = try request.parameter("cursor").map { try Cursor(cursor: $0) }
-        for _ in 0..<Self.maxReads {
-            let page = try await read(self.next, limit - self.items.count)
-            self.items += page.items
-            self.next = page.next
-            if self.next == nil || self.items.count >= limit { break }
+        let start = try request.parameter("cursor").map { try Cursor(cursor: $0) }
+        let whole = try await PageCollection.read(by: request.deadline) {
+            var whole = Page<Element, Cursor>(next: start)
+            for _ in 0..<Self.maxReads {
+                let page = try await read(whole.next, limit - whole.count)
+                whole.items += page.items
+                whole.next = page.next
+                if whole.next == nil || whole.count >= limit { break }
+            }
+            return whole
         }
+        (self.items, self.next) = (whole.items, whole.next)
     }
 
     var nextCursor: String? { self.next?.cursorText }

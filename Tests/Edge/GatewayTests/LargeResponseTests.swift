@@ -1,5 +1,6 @@
 import Catalog
 import EdgeNode
+import Formats
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -56,6 +57,27 @@ import Testing
             expectEqual(try await large.read(for: .seconds(1)).status, 0)
             other.releaseAll()
             expectEqual(try await large.read(for: .seconds(1)).status, 207)
+        }
+    }
+
+    @Test(.ci) func `a list that takes many answers waits for the memory of all`() throws {
+        try Self.withLargeFolder { ben, other in
+            let name = String(repeating: "n", count: 250)
+            let folder = "ben" + String(repeating: "/" + name, count: 60)
+            try await ben.create((0..<40).map { "\($0)" }, in: folder)
+            for number in 0..<40 {
+                try await ben.expect(
+                    204, "PUT favorites/\(try await ben.id("\(folder)/\(number)"))")
+            }
+            // This leaves enough for any one answer of 256 KB, but not for the three.
+            let taken = other.maxBytes(for: .response) - (3 << 20)
+            expectTrue(other.reserveNow(taken, for: .response, as: TenantContext(.user("ben"))))
+            let request = try await OpenRequest(
+                ben, "GET favorites", headers: ["Connection: close"])
+            expectEqual(try await request.read(for: .seconds(1)).status, 0)
+            other.releaseAll()
+            let response = try await request.read()
+            expectEqual(JSONValue(response.body)?.list("files").count, 40)
         }
     }
 

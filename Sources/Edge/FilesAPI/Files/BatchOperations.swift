@@ -14,6 +14,10 @@ struct BatchOperations: Sendable {
     private static let maxChangesOnLoop = 4
     /// The timeout for all changes once the body has arrived. Puts on a slow network add to it.
     private static let timeout: Duration = .seconds(30)
+    /// A result has a path of up to 16 KB, which is known only after its change. So changes
+    /// run in steps of this many, and the response is reserved once its paths have `maxFreeBytes`.
+    private static let changesPerStep = 128
+    private static let maxFreeBytes = 1 << 20
 
     private typealias Outcome = Result<BatchDocument.Change, any Error>
 
@@ -106,21 +110,30 @@ struct BatchOperations: Sendable {
             let first = change.verb == .restore ? 0 : max(0, runs.count - 1)
             let run = runs[first...].firstIndex { run in
                 let other = changes[run[0]]
-                return other.verb == change.verb
+                let isFull =
+                    run.count >= Self.changesPerStep && other.verb != .put && other.verb != .restore
+                return other.verb == change.verb && !isFull
                     && (other.verb != .put || other.drive == change.drive)
             }
             if let run { runs[run].append(index) } else { runs.append([index]) }
         }
         var outcomes = [Outcome](repeating: .success(.init()), count: changes.count)
-        var batch = self
+        var (batch, pathBytes) = (self, 0)
         for run in runs {
             let began = self.loop.now
             do {
+                if pathBytes > Self.maxFreeBytes {
+                    try await TenantContext.current.memory?.reserve(
+                        .max, for: .response, by: batch.deadline)
+                }
                 // The user may have left a team during the earlier runs.
                 let subject = try await sender.current(deadline: batch.deadline)
                 batch.subject = subject
                 let results = await batch.perform(run: run.map { changes[$0] })
                 for (index, result) in zip(run, results) { outcomes[index] = result }
+                for case .success(let change) in results {
+                    pathBytes += change.file?.path.utf8.count ?? 0
+                }
             } catch {
                 for index in run { outcomes[index] = .failure(error) }
             }
