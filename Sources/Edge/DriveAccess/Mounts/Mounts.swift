@@ -54,6 +54,7 @@ package struct Mounts: Sendable {
     private let known = TTLCache<UserName, MountList>(
         lifetime: .seconds(1), maxEntries: 10_000, sizeBytes: { 512 * $0.items.count })
     private let memberLinks = TTLCache<BucketName, Bool>(lifetime: .seconds(1), maxEntries: 10_000)
+    package let marks = MountMarks()
 
     package init(_ drives: DriveAccess) { self.drives = drives }
 

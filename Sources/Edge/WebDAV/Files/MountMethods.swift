@@ -67,6 +67,8 @@ package struct FoundMounts {
     /// A hash that changes with the set of mounts, their names, their contents and the user's
     /// roles. It is `nil` if the user has never had a mount.
     private var mark: String?
+    /// All mounts, including those whose items are deleted or hidden.
+    private var listed: [MountedItem] = []
 
     static let none = FoundMounts()
     private init() {}
@@ -74,6 +76,16 @@ package struct FoundMounts {
     /// Looks up the mounts of the request's user.
     package init(_ request: DAVRequest) async throws {
         try await self.init(of: request.subject, request.mounts, request.drives, request.deadline)
+    }
+
+    /// Returns only what `etag` needs, for a poll. See `MountMarks`.
+    static func polled(by request: DAVRequest) async throws -> FoundMounts {
+        var mounts = FoundMounts()
+        mounts.mark = try await request.mounts.marks.mark(of: request.userDrives) {
+            let found = try await FoundMounts(request)
+            return (found.mark, found.listed)
+        }
+        return mounts
     }
 
     /// Looks up all mounts.
@@ -84,6 +96,7 @@ package struct FoundMounts {
     ) async throws {
         let list = try await mounts.list(of: subject, bypassCache: true, deadline: deadline)
         guard list.revision.rawValue != 0 else { return }
+        self.listed = list.items
         var found: [FoundMount] = []
         let pages = try await UserDrives(of: subject, drives, deadline: deadline)
             .answers(to: list.items.map { Listing.query(of: $0.item, for: subject) })

@@ -36,7 +36,10 @@ enum PropertyMethods {
         listing.mount = path.mount
         if path.isMount { listing.displayName = path.mount?.name.description }
         listing.isSyncRoot = path.isTreeRoot || wanted.includesFingerprint
-        if path.isTreeRoot { listing.mounts = try await FoundMounts(request) }
+        if path.isTreeRoot {
+            let isPoll = depth == .item && quirks.isSyncEngine
+            listing.mounts = try await isPoll ? .polled(by: request) : FoundMounts(request)
+        }
         if wanted.includes(LiveProperty.favoriteName) {
             listing.favorites = Set(try await request.favoriteItems())
         }

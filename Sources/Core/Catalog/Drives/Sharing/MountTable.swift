@@ -82,6 +82,8 @@ import Wire
         let table = MountTable(
             revision: entry.version, mounts: self.mounts, formerNames: self.formerNames)
         try entry.set(Tables.mounts[self.user], to: table)
+        // The names are part of the root's ETag, which the user's other devices watch.
+        entry.invalidateAccount(of: self.user)
         return .mountsSet
     }
 }
