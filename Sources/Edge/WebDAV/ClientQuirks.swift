@@ -15,6 +15,9 @@ package struct ClientQuirks {
     /// Whether a WebDAV request is from the desktop client's virtual files on macOS. Unlike the
     /// sync engine, the File Provider has no sync runs, and often replaces files without an ETag.
     package let isFileProvider: Bool
+    /// Whether this is an app for Android. It parses a share's ID into 31 bits, and names a version
+    /// by its time.
+    package let isAndroid: Bool
     /// Whether the client treats names that differ only in case as the same file.
     let isCaseInsensitive: Bool
 
@@ -27,6 +30,7 @@ package struct ClientQuirks {
 
     package init(_ head: RequestHead) {
         let agent = head.userAgent ?? ""
+        self.isAndroid = agent.containsBytes("Android") || agent.containsBytes("-android/")
         let isOwnCloudPhone = agent.containsBytes("ownCloud-android/")
         self.unreadableProperty = isOwnCloudPhone ? .dav("creationdate") : nil
         self.unlimitedQuota = isOwnCloudPhone ? -3 : nil

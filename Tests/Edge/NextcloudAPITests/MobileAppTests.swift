@@ -146,7 +146,8 @@ import Testing
                 expectEqual(link.filter { expected[$0.key] != nil }, expected)
                 let detail = try await app.shares(phone, "path=/\(file)&reshares=true").only()
                 expectTrue(detail["url"]?.contains("/s/") == true)
-                let id: Int32 = Int32(link["id"] ?? "") ?? 0
+                let id = link["id"] ?? ""
+                expectTrue(app == .iOS || Int32(id) != nil)
                 try await phone.ocs("DELETE \(sharing)/shares/\(id)")
             }
             expectEqual(try await app.shares(phone, all).count, 0)

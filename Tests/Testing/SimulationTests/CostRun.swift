@@ -268,7 +268,8 @@ final class CostRun {
 
     /// Sets the variables that come from an authenticator app, a mail or a list of shares.
     private func setChangingVariables() {
-        self.set("pending", "\(StableHash.of(self.value(of: "offer").utf8) & 0x7fff_ffff)")
+        self.set(
+            "pending", "\(StableHash.of(self.value(of: "offer").utf8) % (1 << 52) + (1 << 52))")
         let step = UInt64(self.testbed[0].environment.wallClock.seconds / 30)
         self.set("code", TOTP(secret: Base32.decode(CostSamples.secret) ?? []).code(of: step))
         let mails = self.testbed.cluster.mailServer.received.map(\.message)

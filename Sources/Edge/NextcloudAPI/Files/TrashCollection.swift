@@ -10,9 +10,6 @@ import WebDAV
 /// The `trashbin` collection, which lists, restores and purges deleted items, including those of
 /// shared folders. Names aren't unique, so each has the suffix `.d` and the item's ID.
 struct TrashCollection {
-    /// The number of items per drive after which a listing stops. The newest come first.
-    private static let maxItems = 10_000
-
     let request: DAVRequest
     /// The percent-encoded path of the collection.
     let base: String
@@ -76,7 +73,6 @@ struct TrashCollection {
         let shared = Set(mounts.map(\.mount.item.drive)).sorted { $0.text < $1.text }
         var drives = ([self.request.user.drive] + shared)[...]
         var after: TrashPosition?
-        var count = 0
         try await self.request.respond(response) { response in
             guard let drive = drives.first else { return false }
             let query = TrashQuery(of: drive, for: self.request.subject, after: after)
@@ -84,11 +80,8 @@ struct TrashCollection {
             for item in page.items {
                 self.describe(item, in: drive, mounts, at: top, wanted, &response)
             }
-            count += page.items.count
             after = page.next
-            if after == nil || count >= Self.maxItems {
-                (drives, after, count) = (drives.dropFirst(), nil, 0)
-            }
+            if after == nil { drives = drives.dropFirst() }
             return true
         }
     }

@@ -47,45 +47,66 @@ struct VersionCollection {
             guard let id = UInt128(name) else { throw DAVProblem.notFound }
             return VersionID(rawValue: id)
         }
-        // Giving the versions of one second different times wouldn't help. Those would shift when
-        // one expires, and a list from before then would restore the wrong version.
-        let matches = try await self.versions(of: item).filter { $0.modified.seconds == seconds }
-        guard let match = matches.first else { throw DAVProblem.notFound }
-        guard matches.count == 1 else {
-            throw DAVProblem(.conflict, "Several versions have this time. Use the web app")
+        // Another version of that second may be all that remains of a list that the app shows.
+        let (notes, key) = (NotedValues(self.request), Self.key(of: item, at: seconds))
+        if let position = try await notes.meaning(of: "position \(key)"),
+            let history = try await notes.meaning(of: "history \(key)")
+        {
+            return VersionID(position: position, history: history)
         }
+        let matches = try await self.request.drive(item.drive).versions(
+            of: ItemPath(from: item.number)
+        )
+        .map(\.file.head).filter { $0.modified.seconds == seconds }
+        guard let match = matches.first else { throw DAVProblem.notFound }
+        guard matches.count == 1 else { throw NotedValues.ambiguous }
         return match.version
     }
 
-    /// Returns the old versions, newest first.
-    private func versions(of item: DriveItem) async throws -> [ObjectHead] {
-        try await self.request.drive(item.drive).versions(of: ItemPath(from: item.number))
-            .map(\.file.head)
+    private static func key(of item: DriveItem, at seconds: Int64) -> String {
+        "\(item.drive):\(item.number) \(seconds)"
+    }
+
+    /// Notes which version each time stands for on this device.
+    private func noteShown(_ versions: [ObjectHead], of item: DriveItem) async throws {
+        var pairs: [(key: String, value: UInt64)] = []
+        for head in versions where ClientQuirks(self.request.head).isAndroid {
+            let key = Self.key(of: item, at: head.modified.seconds)
+            pairs.append(("position \(key)", head.version.position))
+            pairs.append(("history \(key)", head.version.history))
+        }
+        try await NotedValues(self.request).add(pairs)
     }
 
     private func list(_ item: DriveItem, as name: String) async throws {
         let wanted = try PropertySelection(try await self.request.document())
-        let versions = try await self.versions(of: item)
         let fileName = try await self.request.drive(item.drive).find(ItemPath(from: item.number))
             .item.name
         var response = MultiStatus()
         let top = "\(self.base)/versions/\(name)/"
         wanted.describe([.resourceType(isFolder: true)], at: top, in: &response)
-        for head in versions {
-            let type = fileName.mediaType(with: head.attributes)
-            wanted.describe(
-                [
-                    .resourceType(isFolder: false),
-                    DAVProperty(.dav("getlastmodified"), HTTPDate.text(head.modified)),
-                    DAVProperty(.dav("getcontentlength"), "\(head.size)"),
-                    DAVProperty(.dav("getcontenttype"), type),
-                    DAVProperty(.dav("getetag"), "\"\(item.number)-\(head.version)\""),
-                    DAVProperty(.ownCloud("size"), "\(head.size)"),
-                ], at: top + "\(head.version.rawValue)", in: &response)
+        var query = FileVersionsQuery(
+            of: ItemPath(from: item.number), in: item.drive, for: self.request.subject)
+        var hasMore = true
+        try await self.request.respond(response) { response in
+            guard hasMore else { return false }
+            let page = try await self.request.query(query)
+            (query.after, hasMore) = (page.next, page.hasMore)
+            let versions = page.map(\.file.head)
+            try await self.noteShown(versions, of: item)
+            for head in versions {
+                let type = fileName.mediaType(with: head.attributes)
+                wanted.describe(
+                    [
+                        .resourceType(isFolder: false),
+                        DAVProperty(.dav("getlastmodified"), HTTPDate.text(head.modified)),
+                        DAVProperty(.dav("getcontentlength"), "\(head.size)"),
+                        DAVProperty(.dav("getcontenttype"), type),
+                        DAVProperty(.dav("getetag"), "\"\(item.number)-\(head.version)\""),
+                        DAVProperty(.ownCloud("size"), "\(head.size)"),
+                    ], at: top + "\(head.version.rawValue)", in: &response)
+            }
+            return true
         }
-        if versions.count == CatalogLimits.listPage {
-            response.end(withDescription: "Only the newest \(versions.count) versions are listed")
-        }
-        try await self.request.respond(response)
     }
 }

@@ -29,7 +29,7 @@ extension DAVRequest {
 }
 
 extension RequestParameters {
-    /// The size of a page of shares. Nextcloud's apps ask for none, and read only the first.
+    /// The size of a page of shares.
     var shareLimit: Int {
         min(max(Int(self["limit"] ?? "") ?? .max, 1), CatalogLimits.listPage)
     }

@@ -51,7 +51,7 @@ import WebDAV
             // The desktop client sends 0 for an ID of more than 31 bits. `DetailsDialog` finds the
             // item from the dialog's other request. Failing that, show advice in place of activity.
             if isDesktop, id == 0 {
-                guard let shown = try await DetailsDialog(self.request).claimFileID() else {
+                guard let shown = try await DetailsDialog(self.request).fileID() else {
                     return .array([Self.hint(at: now)])
                 }
                 id = shown

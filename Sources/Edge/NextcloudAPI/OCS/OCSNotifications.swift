@@ -33,7 +33,7 @@ import WebDAV
         case ("GET", "notifications", 2):
             if let mount = try await self.hint(words[1]) { return self.describe(hint: mount) }
             guard let entry = try await self.entry(words[1]) else { throw DAVProblem.notFound }
-            return await self.describe([entry])[0]
+            return try await self.describe([entry])[0]
         case ("DELETE", "notifications", 1):
             try await self.dismiss { _ in true }
             try await self.hints.dismiss(self.hints.pending())
@@ -105,13 +105,13 @@ import WebDAV
         if self.request.head.headers.text("if-none-match")?.containsBytes(etag) == true {
             throw DAVProblem(.notModified, "No new notifications")
         }
-        let documents = await self.describe(entries)
+        let documents = try await self.describe(entries)
         return .array(documents + mounts.map { self.describe(hint: $0) })
     }
 
     // MARK: Responses
 
-    private func describe(_ entries: [Inbox.Entry]) async -> [JSONValue] {
+    private func describe(_ entries: [Inbox.Entry]) async throws -> [JSONValue] {
         // The senders of files have no accounts.
         let users = entries.map(\.notification).filter { $0.kind != .filesReceived }
             .flatMap(\.actors).compactMap { UserName($0) }.filter { $0 != .system }
@@ -120,15 +120,23 @@ import WebDAV
             // Anybody can take any display name, so the username is shown too.
             names[user.text] = "\(name) (\(user.text))"
         }
+        // A share's ID is only text here, so even Android's apps can have the full one.
+        var isFull = true
+        if entries.contains(where: { $0.notification.kind == .shared }) {
+            isFull = try await self.request.hasFullIDs
+        }
         return entries.map { entry in
-            self.describe(entry, by: entry.notification.actors.map { names[$0] ?? $0 })
+            let share = ShareID.full(of: entry.notification.item)
+            return self.describe(
+                entry, by: entry.notification.actors.map { names[$0] ?? $0 },
+                share: isFull ? share : ShareID.short(share))
         }
     }
 
-    private func describe(_ entry: Inbox.Entry, by actors: [String]) -> JSONValue {
+    private func describe(_ entry: Inbox.Entry, by actors: [String], share: UInt64) -> JSONValue {
         let (event, id) = (entry.notification, Self.id(of: entry))
         let isWarning = !Self.dismissible.contains(event.kind)
-        let (isShare, share) = (event.kind == .shared, OCSPendingShares.id(of: event.item))
+        let isShare = event.kind == .shared
         let route =
             isWarning || isShare
             ? "notifications" : "files/\(event.item.drive):\(event.item.number)"

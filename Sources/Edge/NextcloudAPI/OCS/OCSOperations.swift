@@ -9,6 +9,13 @@ import WebDAV
 
 /// The server status and the OCS (Open Collaboration Services) API below `/ocs/`.
 enum OCSOperations {
+    /// Returns the next elements of a list, or `nil` at its end.
+    typealias Pages = () async throws -> [JSONValue]?
+
+    /// A list with more elements is streamed. Escaping can give one with a long path 160 KB.
+    private static let maxWholeElements = 16
+    private static let pieceBytes = 256 << 10
+
     /// Returns the server version to report. Clients reject old servers, and Nextcloud and ownCloud
     /// number their versions differently. See `ops/reference/phone-apps.md` before raising it.
     private static func version(for head: RequestHead) -> [Int] {
@@ -43,8 +50,9 @@ enum OCSOperations {
         let isV2 = words.dropFirst().first == "v2.php"
         var (status, message) = (Status.ok, "OK")
         var data: JSONValue = []
+        var rest: Pages?
         do {
-            data = try await self.call(Array(words.dropFirst(2)), request, api)
+            data = try await self.call(Array(words.dropFirst(2)), request, api, &rest)
         } catch {
             let problem = DAVProblem(of: error)
             if problem == .unknownEndpoint { api.unknown.note(request.head) }
@@ -66,28 +74,64 @@ enum OCSOperations {
         let code =
             isV2
             ? status.rawValue : status == .ok ? 100 : status == .notFound ? 998 : status.rawValue
-        let document: JSONValue = [
-            "meta": [
-                "status": status == .ok ? "ok" : "failure", "statuscode": .integer(code),
-                "message": .text(message),
-            ],
-            "data": data,
+        let meta: JSONValue = [
+            "status": status == .ok ? "ok" : "failure", "statuscode": .integer(code),
+            "message": .text(message),
         ]
         let query = request.head.query.map { String(repairing: $0) } ?? ""
         let accepts = request.head.headers.text("accept") ?? ""
-        if query.containsBytes("format=json") || accepts.containsBytes("application/json") {
+        let isJSON = query.containsBytes("format=json") || accepts.containsBytes("application/json")
+        let document: JSONValue = ["meta": meta, "data": data]
+        if case .array(let first) = data, rest != nil || first.count > Self.maxWholeElements {
+            try await self.stream(first, rest, meta: meta, isJSON: isJSON, request)
+        } else if isJSON {
             await self.respond(request.exchange, ["ocs": document], isV2 ? status : .ok)
         } else {
-            // The desktop client looks for the status only after exactly this declaration.
-            let root = XMLWriter.fragment { xml in xml.element("ocs") { document.write(to: &$0) } }
-            let body = Array("<?xml version=\"1.0\"?>\n\(root)".utf8)
+            let body = Array(Self.declaration.utf8) + document.xml(named: "ocs")
             await self.respond(request.exchange, body, XMLWriter.contentType, isV2 ? status : .ok)
         }
         return true
     }
 
+    /// The desktop client looks for the status only after exactly this.
+    private static let declaration = "<?xml version=\"1.0\"?>\n"
+
+    /// Sends a list piece by piece. An error after the first closes the connection.
+    private static func stream(
+        _ first: [JSONValue], _ rest: Pages?, meta: JSONValue, isJSON: Bool, _ request: DAVRequest
+    ) async throws {
+        let frame =
+            isJSON
+            ? (#"{"ocs":{"meta":"#, #","data":["#, "]}}\n")
+            : (Self.declaration + "<ocs>", "<data>", "</data></ocs>")
+        var piece = Array(frame.0.utf8)
+        piece += isJSON ? meta.bytes : meta.xml(named: "meta")
+        piece += frame.1.utf8
+        var (pending, isFirst, isAtEnd) = (first[...], true, false)
+        let headers = self.headers(
+            request.exchange, isJSON ? "application/json" : XMLWriter.contentType)
+        try await request.exchange.stream(.ok, headers, lengthBytes: nil) {
+            while piece.count < Self.pieceBytes, !isAtEnd {
+                if let element = pending.popFirst() {
+                    if isJSON, !isFirst { piece.append(UInt8(ascii: ",")) }
+                    piece += isJSON ? element.bytes : element.xml(named: "element")
+                    isFirst = false
+                } else if let page = try await rest?() {
+                    // The page was read with the teams that the user had when the request began.
+                    try await request.confirmCredential()
+                    pending = page[...]
+                } else {
+                    piece += frame.2.utf8
+                    isAtEnd = true
+                }
+            }
+            defer { piece = [] }
+            return piece.isEmpty ? nil : piece[...]
+        }
+    }
+
     private static func call(
-        _ words: [String], _ request: DAVRequest, _ api: NextcloudAPI
+        _ words: [String], _ request: DAVRequest, _ api: NextcloudAPI, _ rest: inout Pages?
     ) async throws -> JSONValue {
         switch (request.head.method.description, words.joined(separator: "/")) {
         case ("GET", "cloud/capabilities"):
@@ -120,7 +164,7 @@ enum OCSOperations {
                 throw DAVProblem.unknownEndpoint
             }
             return try await OCSShareOperations(request).call(
-                Array(words.dropFirst(OCSShareOperations.prefix.count)))
+                Array(words.dropFirst(OCSShareOperations.prefix.count)), rest: &rest)
         }
     }
 
@@ -177,16 +221,24 @@ enum OCSOperations {
     private static func respond(
         _ exchange: APIExchange, _ body: [UInt8], _ type: String, _ status: Status
     ) async {
+        await exchange.respond(status, self.headers(exchange, type), body: body)
+    }
+
+    private static func headers(_ exchange: APIExchange, _ type: String) -> HeaderBlock {
         var headers = exchange.makeHeaders()
         headers.addChecked("Content-Type", type)
         headers.addChecked("Cache-Control", "no-store")
-        await exchange.respond(status, headers, body: body)
+        return headers
     }
 }
 
 extension JSONValue {
+    fileprivate func xml(named name: StaticString) -> [UInt8] {
+        Array(XMLWriter.fragment { xml in xml.element(name) { self.write(to: &$0) } }.utf8)
+    }
+
     /// Writes the value in the XML form of OCS, for clients that don't ask for JSON.
-    fileprivate func write(to xml: inout XMLWriter) {
+    private func write(to xml: inout XMLWriter) {
         switch self {
         case .null, .bool(false): break
         case .bool(true): xml.text("1")

@@ -13,11 +13,6 @@ import WebDAV
 
     @Label("_") private let request: DAVRequest
 
-    /// Returns the ID of a received share, which has 31 bits.
-    static func id(of item: DriveItem) -> UInt64 {
-        StableHash.of("\(item.drive):\(item.number)".utf8) & 0x7fff_ffff
-    }
-
     func call(_ path: [String]) async throws -> JSONValue {
         guard self.request.subject.scope == nil else {
             throw DAVProblem(.outsideScope, "A scoped session can't answer shares")
@@ -36,10 +31,15 @@ import WebDAV
     private func answer(_ id: String, isDeclined: Bool) async throws {
         let notifications = OCSNotifications(self.request)
         let gone = DAVProblem(.notFound, "This is no longer shared with you")
-        let shares = try await self.shares(UInt64(id))
+        let shares: [Share]
+        do { shares = try await self.shares(ShareID(id, in: self.request)) } catch let problem
+            as DAVProblem
+        {
+            return try notifications.refuseAction(problem)
+        }
         guard let share = shares.first else { return try notifications.refuseAction(gone) }
         guard shares.count == 1 else {
-            return try notifications.refuseAction(OCSShareOperations.ambiguousID)
+            return try notifications.refuseAction(NotedValues.ambiguous)
         }
         // An outdated notification must not remove a folder that was accepted on another device.
         guard share.state != .accepted else { return }
@@ -53,19 +53,20 @@ import WebDAV
         }
     }
 
-    /// Returns a share for each item that a short ID may mean. A client has the ID from a
+    /// Returns a share for each item that an ID may mean. A client has the ID from a
     /// notification, or from the page of the list that the request's parameters name.
-    private func shares(_ id: UInt64?) async throws -> [Share] {
+    private func shares(_ id: ShareID) async throws -> [Share] {
         let inbox = try await self.request.query(InboxQuery(of: self.request.user))
         var (shares, seen) = ([Share](), Set<DriveItem>())
         for notification in inbox.entries.map(\.notification) where notification.kind == .shared {
             let item = notification.item
-            guard Self.id(of: item) == id, seen.insert(item).inserted else { continue }
+            guard id.matches(ShareID.full(of: item)), seen.insert(item).inserted else { continue }
             shares += try await self.request.userDrives.currentShares(of: item).prefix(1)
         }
         // Strangers can fill the page with offers. That must not slow a notification's buttons.
         guard shares.isEmpty else { return shares }
-        for share in try await self.page().items where Self.id(of: share.notice.item) == id {
+        for share in try await self.page().items
+        where id.matches(ShareID.full(of: share.notice.item)) {
             if seen.insert(share.notice.item).inserted { shares.append(share) }
         }
         return shares
@@ -83,8 +84,10 @@ import WebDAV
         let shares = page.items.filter { $0.state == .pending }
         let senders = await self.request.displayNames(of: shares.map(\.notice.sharedBy))
         var items = try await self.request.userDrives.locatedItems(of: shares.map(\.notice.item))
+        let ids = try await ShareID.shown(
+            shares.map { ShareID.full(of: $0.notice.item) }, to: self.request)
         var documents: [JSONValue] = []
-        for share in shares {
+        for (share, id) in zip(shares, ids) {
             let notice = share.notice
             // An item may be shared with both the user and a team.
             guard let located = items.removeValue(forKey: notice.item) else { continue }
@@ -95,7 +98,7 @@ import WebDAV
             let kind: Int = notice.recipient == self.request.user ? 0 : 1
             let seconds = share.recorded.milliseconds / 1_000
             documents.append([
-                "id": .text(String(Self.id(of: notice.item))), "share_type": .integer(kind),
+                "id": id, "share_type": .integer(kind),
                 "share_with": .text(notice.recipient.text),
                 "permissions": .integer(located.role.sharePermissions(on: located.item)),
                 "stime": .integer(seconds), "uid_owner": .text(notice.sharedBy.text),

@@ -33,18 +33,22 @@ import WebDAV
 
     private static let noSuchShare = DAVProblem(.notFound, "The share doesn't exist or has expired")
         .because(.notOwn("share"))
-    static let ambiguousID = DAVProblem(.conflict, "Two shares have this ID. Use the web app")
+    /// The first step of `sharedChildren` reads so many children.
+    private static let firstChildren = 250
+    /// Reading a share costs about as much as reading so many children.
+    private static let childrenPerShare = 10
 
     @Label("_") private let request: DAVRequest
 
-    func call(_ words: [String]) async throws -> JSONValue {
+    /// - Parameter rest: Set if the result is the beginning of a longer list.
+    func call(_ words: [String], rest: inout OCSOperations.Pages?) async throws -> JSONValue {
         let form = try await RequestParameters(self.request.exchange)
         switch (self.request.head.method.description, words.first, words.count) {
         case ("GET", "sharees", 1): return try await self.recipients(form["search"] ?? "")
-        case ("GET", "shares", 1): return .array(try await self.list(form))
+        case ("GET", "shares", 1): return .array(try await self.list(form, &rest))
         case ("POST", "shares", 1): return try await self.create(form)
         case ("GET", "shares", 2), ("PUT", "shares", 2), ("DELETE", "shares", 2):
-            guard let id = UInt64(words[1]) else { throw DAVProblem.unknownEndpoint }
+            let id = try await ShareID(words[1], in: self.request)
             guard let share = try await self.share(id) else {
                 return try await self.call(received: id)
             }
@@ -58,7 +62,9 @@ import WebDAV
 
     // MARK: Listing
 
-    private func list(_ form: RequestParameters) async throws -> [JSONValue] {
+    private func list(_ form: RequestParameters, _ rest: inout OCSOperations.Pages?) async throws
+        -> [JSONValue]
+    {
         if form["shared_with_me"] == "true" {
             var received = try await self.received()
             if let path = form["path"] {
@@ -67,12 +73,11 @@ import WebDAV
             }
             return try await self.documents().describe(received: received)
         }
+        let user = self.request.user
         guard let path = form["path"] else {
-            let user = self.request.user
-            let shares = try await self.page(in: self.drivesToShareFrom(), form) {
+            return try await self.list(in: self.drivesToShareFrom(), form, &rest, as: self.reveal) {
                 $0.item.drive == user.drive || form["reshares"] == "true" || $0.creator == user
             }
-            return try await self.reveal(shares)
         }
         let (located, drive) = try await self.locate(path)
         guard form["subfiles"] == "true" else {
@@ -80,42 +85,68 @@ import WebDAV
         }
         // The apps ask this for every folder that they open, to mark shared items. URLs in the
         // response would fill the audit log.
-        let shares = try await self.shares(in: located, of: drive, form)
-        return try await self.documents().describe(shares)
-    }
-
-    /// Returns the page of shares that a request asks for, and links to the next one.
-    private func page(
-        in drives: [BucketName], _ form: RequestParameters,
-        where isWanted: (ItemShare.Access) -> Bool
-    ) async throws -> [ItemShare] {
-        let page = try await self.request.userDrives.changeableShares(
-            in: drives, after: try form.cursor(parsedBy: { ItemShare.Cursor($0) }),
-            limit: form.shareLimit, where: isWanted)
-        if let next = page.next { self.request.linkNextPage(with: "cursor", next.text) }
-        return page.items
-    }
-
-    /// Returns the shares of a folder's children. Unless the user manages it, only their own.
-    private func shares(
-        in folder: LocatedItem, of name: BucketName, _ form: RequestParameters
-    ) async throws -> [ItemShare] {
-        guard folder.role == .manager else {
-            let drives = try await self.drivesToShareFrom().filter { $0 == name }
-            return try await self.page(in: drives, form) { $0.creator == self.request.user }
-                .filter { $0.located.item.folder == folder.item.number }
+        func describe(_ shares: [ItemShare]) async throws -> [JSONValue] {
+            let children = shares.filter { $0.located.item.folder == located.item.number }
+            return try await self.documents().describe(children)
         }
-        let drive = try self.request.drive(name)
-        var items: Set<ItemNumber> = []
+        guard located.role == .manager else {
+            let drives = try await self.drivesToShareFrom().filter { $0 == drive }
+            return try await self.list(in: drives, form, &rest, as: describe) { $0.creator == user }
+        }
+        let items = try await self.sharedChildren(of: located.item.number, in: drive)
+        guard !items.isEmpty else { return [] }
+        return try await self.list(in: [drive], form, &rest, as: describe) {
+            items.contains($0.item.number)
+        }
+    }
+
+    /// Returns a page of shares. A client that knows pages gets a link to the next one. The apps
+    /// don't, so for them `rest` continues the same response.
+    private func list(
+        in drives: [BucketName], _ form: RequestParameters, _ rest: inout OCSOperations.Pages?,
+        as describe: @escaping ([ItemShare]) async throws -> [JSONValue],
+        where isWanted: @escaping (ItemShare.Access) -> Bool
+    ) async throws -> [JSONValue] {
+        var cursor = try form.cursor(parsedBy: { ItemShare.Cursor($0) })
+        func read() async throws -> [JSONValue] {
+            let page = try await self.request.userDrives.changeableShares(
+                in: drives, after: cursor, limit: form.shareLimit, where: isWanted)
+            cursor = page.next
+            return try await describe(page.items)
+        }
+        let first = try await read()
+        guard let next = cursor else { return first }
+        if form.has("limit") || form.has("cursor") {
+            self.request.linkNextPage(with: "cursor", next.text)
+        } else {
+            rest = { cursor == nil ? nil : try await read() }
+        }
+        return first
+    }
+
+    /// Returns the children of a folder that have grants or links.
+    ///
+    /// No index has them. They are found among the folder's children or among the drive's shares,
+    /// and either may be huge. So both are read in turns, in growing steps, until one has ended.
+    private func sharedChildren(of folder: ItemNumber, in drive: BucketName) async throws -> Set<
+        ItemNumber
+    > {
+        var (items, limit) = (Set<ItemNumber>(), Self.firstChildren)
         var after: [UInt8]?
+        var cursor: ItemShare.Cursor?
         repeat {
-            let page = try await drive.page(
-                of: ItemPath(from: folder.item.number), after: after, withSharing: true)
+            let page = try await self.request.drive(drive).page(
+                of: ItemPath(from: folder), after: after, limit: limit, withSharing: true)
             items.formUnion(page.shared + page.linked)
             after = page.nextKey
-        } while after != nil
-        guard !items.isEmpty else { return [] }
-        return try await self.page(in: [name], form) { items.contains($0.item.number) }
+            guard after != nil else { break }
+            let shares = try await self.request.userDrives.changeableShares(
+                in: [drive], after: cursor, limit: limit / Self.childrenPerShare
+            ) { _ in true }
+            items.formUnion(shares.map(\.located.item).filter { $0.folder == folder }.map(\.number))
+            (cursor, limit) = (shares.next, min(4 * limit, CatalogLimits.itemPage))
+        } while cursor != nil
+        return items
     }
 
     /// Describes shares, with the URLs of their links. This is audited.
@@ -163,26 +194,25 @@ import WebDAV
         return (item, target.drive)
     }
 
-    /// Finds a share that the user may change. Its ID is too short to name the drive.
+    /// Finds a share that the user may change. Its ID doesn't name the drive.
     ///
     /// - Throws: 409 if the ID is ambiguous. Received shares count too, since their URLs are alike.
-    private func share(_ id: UInt64) async throws -> ItemShare? {
+    private func share(_ id: ShareID) async throws -> ItemShare? {
         let mounts = try await self.mounts(bypassCache: true)
         let (user, own) = (try self.request.userDrives, self.request.user.drive)
-        func find(in drives: [BucketName], as user: UserDrives) async throws -> [ItemShare] {
-            try await user.changeableShares(in: drives, where: { $0.shareID == id }).items
+        func find(in drives: [BucketName]) async throws -> [ItemShare] {
+            try await user.changeableShares(in: drives) { id.matches(ShareID.full(of: $0)) }.items
         }
-        let others = mounts.map(\.item.drive).filter { $0 != own }
-        var shares = try await find(in: [own], as: user)
-        if shares.isEmpty {
-            shares = try await find(in: others, as: user)
-        } else {
-            // Revoking a leaked link must not wait for someone else's drive, which may be down or
-            // have a million links. A collision is far less likely, so give up on finding one.
-            shares += (try? await find(in: others, as: user.briefly)) ?? []
+        var shares = try await find(in: [own])
+        // Revoking a leaked link must not wait for someone else's drive, which may be down or have
+        // a million links.
+        if shares.isEmpty || !id.isFull {
+            shares += try await find(in: mounts.map(\.item.drive).filter { $0 != own })
         }
-        let received = mounts.filter { $0.origin != .teamDrive && $0.receivedShareID == id }
-        guard shares.count + received.count <= 1 else { throw Self.ambiguousID }
+        let received = mounts.filter {
+            $0.origin != .teamDrive && id.matches(ShareID.full(of: $0.item))
+        }
+        guard shares.count + received.count <= 1 else { throw NotedValues.ambiguous }
         return shares.first
     }
 
@@ -193,8 +223,8 @@ import WebDAV
     }
 
     /// Describes or leaves a share that the user has received.
-    private func call(received id: UInt64) async throws -> JSONValue {
-        let found = try await self.received().filter { $0.mount.receivedShareID == id }
+    private func call(received id: ShareID) async throws -> JSONValue {
+        let found = try await self.received().filter { id.matches(ShareID.full(of: $0.mount.item)) }
         guard let mount = found.first?.mount else { throw Self.noSuchShare }
         if self.request.head.method == .get {
             return .array(try await self.documents().describe(received: found))
@@ -342,7 +372,7 @@ import WebDAV
             return []
         }
         let changed = try await drive.shares(of: found.located)
-            .filter { $0.access.shareID == access.shareID }
+            .filter { ShareID.full(of: $0.access) == ShareID.full(of: access) }
         return try await self.reveal(changed).first ?? []
     }
 

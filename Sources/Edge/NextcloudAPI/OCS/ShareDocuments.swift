@@ -16,19 +16,27 @@ struct ShareDocuments {
     /// Describes shares of one drive. It omits those whose items aren't in the user's tree.
     ///
     /// - Parameter secrets: The secrets of the links that get a URL.
-    func describe(_ shares: [ItemShare], secrets: [TokenHash: String] = [:]) async -> [JSONValue] {
+    func describe(_ shares: [ItemShare], secrets: [TokenHash: String] = [:]) async throws
+        -> [JSONValue]
+    {
+        let ids = try await ShareID.shown(
+            shares.map { ShareID.full(of: $0.access) }, to: self.request)
+        // An item may have a thousand grants, which must not each have a copy of its path.
+        var paths: [DriveItem: String] = [:]
         var names = ShareeLookup(self.request)
         var documents: [JSONValue] = []
         // The desktop client hides a share unless the user has created it (3.7) or owns the item
         // (3.16). Nobody could remove a link in a team's drive then.
         let user = ClientQuirks(self.request.head).isDesktopSync ? self.request.user.text : nil
-        for share in shares {
+        for (share, id) in zip(shares, ids) {
             let (access, located) = (share.access, share.located)
-            guard let path = self.path(of: located, in: access.item.drive) else { continue }
+            guard let path = paths[access.item] ?? self.path(of: located, in: access.item.drive)
+            else { continue }
+            paths[access.item] = path
             let creator = await names.describe(access.creator)
             let expiry = access.expires.map { JSONValue.text("\(Self.day($0)) 00:00:00") }
             var members: [JSONValue.Member] = [
-                .init("id", .text("\(access.shareID)")),
+                .init("id", id),
                 .init("permissions", .integer(access.role.sharePermissions(on: located.item))),
                 .init("uid_owner", .text(user ?? creator.name)),
                 .init("displayname_owner", .text(creator.label)),
@@ -49,15 +57,17 @@ struct ShareDocuments {
     }
 
     /// Describes items that are shared with the user.
-    func describe(received: [FoundMount]) async -> [JSONValue] {
+    func describe(received: [FoundMount]) async throws -> [JSONValue] {
+        let ids = try await ShareID.shown(
+            received.map { ShareID.full(of: $0.mount.item) }, to: self.request)
         var names = ShareeLookup(self.request)
         var documents: [JSONValue] = []
-        for found in received {
+        for (found, id) in zip(received, ids) {
             let (mount, located) = (found.mount, found.located)
             let owner = await Self.owner(of: located, &names)
             let user = Sharee(mount.origin == .share ? .user : .team, name: self.request.user.text)
             var members: [JSONValue.Member] = [
-                .init("id", .text("\(mount.receivedShareID)")),
+                .init("id", id),
                 .init("permissions", .integer(located.role.sharePermissions(on: located.item))),
                 .init("uid_owner", .text(located.owner.text)),
                 .init("displayname_owner", .text(owner)),
@@ -148,21 +158,4 @@ struct ShareDocuments {
             .init("has_preview", .bool(item.mayHaveThumbnail)), .init("can_delete", true),
         ]
     }
-}
-
-/// Returns a stable ID of 31 bits, which is what the Android app can parse. Two shares may have the
-/// same, so whatever resolves one must look at all candidates, and refuse if several match.
-private func shortID(_ text: String) -> UInt64 { StableHash.of(text.utf8) & 0x7fff_ffff }
-
-extension ItemShare.Access {
-    var shareID: UInt64 {
-        switch self {
-        case .grant(_, let name, let item): shortID("\(item.drive):\(item.number):\(name)")
-        case .link(let link): shortID(Hex.encode(link.token.sha256))
-        }
-    }
-}
-
-extension MountedItem {
-    var receivedShareID: UInt64 { OCSPendingShares.id(of: self.item) }
 }

@@ -14,7 +14,7 @@ enum SearchMethods {
     private static let maxFiles = 5_000
     /// The limit for `SearchCondition.cost`. A gallery search costs about 300.
     private static let maxConditionCost = 4_096
-    /// The maximum number of unified search results.
+    /// The number of results on a page of the unified search.
     private static let maxEntries = 100
 
     /// Serves a `SEARCH` of the user's tree (RFC 5323). Returns `false` for any other request.
@@ -101,19 +101,25 @@ enum SearchMethods {
             return [["id": "files", "name": "Files", "order": .integer(0)]]
         }
         guard words.elementsEqual(["files", "search"]) else { throw DAVProblem.unknownEndpoint }
-        let term = try await RequestParameters(request.exchange)["term"] ?? ""
+        let form = try await RequestParameters(request.exchange)
+        let term = form["term"] ?? ""
+        // The cursor counts the results on earlier pages.
+        let start = min(max(Int(form["cursor"] ?? "") ?? 0, 0), Self.maxFiles)
+        let end = min(start + Self.maxEntries, Self.maxFiles)
         guard CatalogLimits.itemKeyBytes.contains(term.utf8.count) else {
             throw DAVProblem.malformed("term is missing or too long")
         }
         let criteria = TreeSearch.Criteria(
             condition: .compares(.like, property: "displayname", with: .init("%\(term)%")),
-            limit: self.maxEntries)
+            limit: end + 1)
         let found = try await TreeSearch(request).find(
             criteria, below: try await request.locate(inTree: "")
         ).found
+        let hasMore = found.count > end && end < Self.maxFiles
+        let entries = found.prefix(end).dropFirst(start).map { self.entry($0, request.exchange) }
         return [
-            "name": "Files", "isPaginated": false, "cursor": .null,
-            "entries": .array(found.map { self.entry($0, request.exchange) }),
+            "name": "Files", "isPaginated": .bool(hasMore),
+            "cursor": hasMore ? .integer(end) : .null, "entries": .array(entries),
         ]
     }
 

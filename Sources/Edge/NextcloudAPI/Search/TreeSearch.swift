@@ -40,7 +40,9 @@ struct TreeSearch {
     private static let indexingTimeout: Duration = .seconds(8)
 
     private let request: DAVRequest
-    private let mounts: [FoundMount]
+    /// Their items aren't looked up, so some may be deleted or hidden.
+    private let mounts: [MountedItem]
+    private let mountsByItem: [DriveItem: MountedItem]
     private let favorites: Set<DriveItem>
 
     init(_ request: DAVRequest) async throws {
@@ -49,7 +51,10 @@ struct TreeSearch {
             throw DAVProblem(.outsideScope, "A scoped session can't search")
         }
         self.request = request
-        self.mounts = try await FoundMounts(request).present
+        self.mounts = try await request.mounts.list(
+            of: request.subject, bypassCache: true, deadline: request.deadline
+        ).items
+        self.mountsByItem = Dictionary(self.mounts.map { ($0.item, $0) }) { first, _ in first }
         self.favorites = Set(try await request.favoriteItems())
     }
 
@@ -70,10 +75,8 @@ struct TreeSearch {
         var found = SearchResults(criteria)
         var folders = [DriveItem(folder, in: drive)]
         if top.isTreeRoot {
-            for mount in self.mounts {
-                folders.append(mount.mount.item)
-                self.add([mount.located], in: mount.mount.item.drive, to: &found)
-            }
+            folders += self.mounts.map(\.item)
+            try await self.addMounts(to: &found)
         }
         if criteria.condition.requiresFavorite {
             try await self.addFavorites(below: Set(folders), to: &found)
@@ -161,6 +164,24 @@ struct TreeSearch {
         found.hasUnexamined = search.after != nil
     }
 
+    /// Adds the mounts themselves. Only those whose names may match are looked up.
+    private func addMounts(to found: inout SearchResults) async throws {
+        let part = found.criteria.condition.namePart
+        let named = SearchCondition.compares(
+            .like, property: "displayname", with: .init("%\(part)%"))
+        let items = self.mounts.filter { mount in
+            named.holds(isFolder: mount.isFolder) { _ in .text(mount.name.description) }
+        }.map(\.item)
+        let locatedItems = try await self.request.userDrives.locatedItems(of: items)
+        for item in items {
+            // A mount that is nested in another one is found through the outer one.
+            guard let located = locatedItems[item],
+                self.locate(located, in: item.drive)?.mount?.item == item
+            else { continue }
+            self.add([located], in: item.drive, to: &found)
+        }
+    }
+
     private func addFavorites(
         below folders: Set<DriveItem>, to found: inout SearchResults
     ) async throws {
@@ -190,7 +211,7 @@ struct TreeSearch {
     private func item(_ number: UInt64) async throws -> [Found] {
         let item = SyncID.item(
             number, own: self.request.user.drive,
-            others: self.mounts.lazy.map(\.mount.item.drive))
+            others: self.mounts.lazy.map(\.item.drive))
         guard let item,
             let found = try await self.request.find(ItemPath(from: item.number), in: item.drive)
         else { return [] }
@@ -205,14 +226,12 @@ struct TreeSearch {
         guard drive != self.request.user.drive else {
             return Found(located: located, id: id, mount: nil, names: names, isFavorite: isFavorite)
         }
-        for found in self.mounts where found.mount.item.drive == drive {
+        for (depth, number) in located.ancestors.enumerated() {
+            guard let mount = self.mountsByItem[DriveItem(number, in: drive)] else { continue }
             // `names` starts below the topmost visible folder.
-            guard let depth = located.ancestors.firstIndex(of: found.mount.item.number) else {
-                continue
-            }
             let below = located.item.number == located.top ? [] : names.dropFirst(depth)
             return Found(
-                located: located, id: id, mount: found.mount, names: [found.mount.name] + below,
+                located: located, id: id, mount: mount, names: [mount.name] + below,
                 isFavorite: isFavorite)
         }
         return nil

@@ -1,5 +1,4 @@
 import Catalog
-import ClusterClient
 import DriveAccess
 import Gateway
 import IORuntime
@@ -10,51 +9,38 @@ import WebDAV
 ///
 /// Its activity tab sends 0 for a file ID of more than 31 bits, which nearly all have. But its
 /// sharing tab requests the item by path at the same moment, possibly at another edge. The two meet
-/// in the device's notes, where a time and a file ID take the place of a revision.
+/// in the device's notes, under the second in which each has arrived.
+///
+/// Nothing else connects them. If dialogs for a.txt and b.txt open together, the first request for
+/// a path may be that of either. So the activity tab waits until its own must have arrived, and
+/// gets an item only if there was no sign of another dialog.
 struct DetailsDialog {
-    /// The keys of the latest dialog, and of the latest one whose activity has been requested.
-    private static let openedKey = ItemNumber(rawValue: 1)
-    private static let claimedKey = ItemNumber(rawValue: 2)
     /// The longest time between a dialog's two requests, in either order.
-    private static let window: Duration = .seconds(5)
-    private static let pollInterval: Duration = .milliseconds(250)
+    private static let windowSeconds: Int64 = 5
 
-    private let device: DesktopDevice
+    private let request: DAVRequest
+    private let second: Int64
 
     init(_ request: DAVRequest) {
-        self.device = DesktopDevice(request, in: request.user.drive, table: .dialogs)
+        self.request = request
+        self.second = request.drives.environment.wallClock.seconds
     }
 
     func noteOpened(for id: SyncID) async {
-        let now = self.device.request.drives.environment.wallClock
-        // Comparisons ignore a flag among the bits of the ordinal.
-        let position = UInt64(clamping: now.milliseconds) << VersionID.ordinalBits
-        let dialog = VersionID(position: position, history: id.number)
-        await self.note(dialog, at: Self.openedKey)
-    }
-
-    /// Waits for a new dialog, and returns its numeric file ID, or `nil` if none opens in time.
-    func claimFileID() async throws -> UInt64? {
-        // Known bug: ops/reference/known-bugs.md#activity-of-another-file
-        let request = self.device.request
-        let start = request.drives.environment.wallClock
-        let end = request.exchange.loop.now + Self.window
-        while request.exchange.loop.now < end {
-            try await request.exchange.loop.sleep(for: Self.pollInterval)
-            let page = try await self.device.notes.send(
-                reading: [Self.openedKey, Self.claimedKey], deadline: request.deadline)
-            let (opened, claimed) = (page.items[0].revision, page.items[1].revision)
-            let time = Timestamp(milliseconds: Int64(opened.position >> VersionID.ordinalBits))
-            guard opened > claimed, time + Self.window >= start else { continue }
-            await self.note(opened, at: Self.claimedKey)
-            return opened.history
+        do { try await NotedValues(self.request).add([("path \(self.second)", id.number)]) } catch {
+            // The sharing tab works without it.
         }
-        return nil
     }
 
-    /// The leader keeps the greatest value for each key.
-    private func note(_ dialog: VersionID, at key: ItemNumber) async {
-        let state = ItemState(key, revision: dialog, change: dialog, isFolder: false)
-        await self.device.note([.transferred(state, ancestors: [key])])
+    /// Returns the numeric file ID of the activity tab's dialog, or `nil` unless it is certain.
+    func fileID() async throws -> UInt64? {
+        let notes = NotedValues(self.request)
+        let tab = StableHash.of(self.request.exchange.id.text.utf8)
+        try await notes.add([("tab \(self.second)", tab)])
+        try await self.request.exchange.loop.sleep(for: .seconds(Self.windowSeconds))
+        let seconds = (self.second - Self.windowSeconds)...(self.second + Self.windowSeconds)
+        let files = try await notes.values(of: seconds.map { "path \($0)" })
+        let tabs = try await notes.values(of: seconds.map { "tab \($0)" })
+        return files.count == 1 && tabs == [tab] ? files.first : nil
     }
 }

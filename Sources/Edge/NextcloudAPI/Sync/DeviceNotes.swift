@@ -12,7 +12,7 @@ import WebDAV
 struct DeviceNotes: Sendable {
     /// Separates the notes on one device, which may run both a sync engine and a File Provider.
     enum Table: String {
-        case syncEngine, placeholders, contents, dialogs
+        case syncEngine, placeholders, contents, values
     }
 
     private let cluster: ClusterView

@@ -106,8 +106,9 @@ import Testing
         }
     }
 
-    @Test func `a time that several versions have restores none of them`() throws {
-        try DAVClient.run(.nextcloud) { dora, _ in
+    @Test func `a time that several versions had restores none, even if only one is left`() throws {
+        try DAVClient.run(.nextcloud) { user, _ in
+            let dora = user.with(headers: MobileApp.android.headers)
             try await dora.create("a")
             for text in ["1", "2", "3", "last"] { try await dora.expect(204, "PUT a", text) }
             let id = try await dora.item("a", "oc:fileid").string("oc:fileid")
@@ -116,8 +117,15 @@ import Testing
                 .map { $0.string("d:getlastmodified") }
             let shared = try #require(dates.first { date in dates.count { $0 == date } > 1 })
             let seconds = try #require(HTTPDate.parse(Array(shared.utf8)[...])).seconds
-            try await dora.expect(
-                409, "MOVE \(base)/\(seconds)", to: dora.url("\(Self.versions)/restore/\(id)"))
+            let restore = dora.url("\(Self.versions)/restore/\(id)")
+            try await dora.expect(409, "MOVE \(base)/\(seconds)", to: restore)
+            let all = "files/\(try await dora.id(of: "a"))/versions"
+            let versions = try await dora.api.get(all).rows("versions", "id")
+            for (index, version) in versions.enumerated()
+            where index != dates.firstIndex(of: shared) {
+                try await dora.api.expect(204, "DELETE \(all)/\(version)")
+            }
+            try await dora.expect(409, "MOVE \(base)/\(seconds)", to: restore)
             try await dora.expectFile("a", "last")
         }
     }

@@ -42,11 +42,36 @@ import Testing
             _ = try await sharingTab.property("x1:share-permissions", of: "given/a.txt")
             expectEqual(try await Self.tab(of: dora.at(1)), ["dora added a.txt"])
 
+            try await dora.api.wait(.seconds(1))
             async let early = Self.tab(of: dora.at(2))
             try await dora.api.wait(.seconds(1))
             _ = try await sharingTab.property("x1:share-permissions", of: "b")
             let rows = try await early
             expectEqual(rows, ["dora added b"])
+            try await dora.api.wait(.seconds(2))
+        }
+    }
+
+    @Test func `two dialogs that open together never get each other's activity`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            try await dora.create("a", "b")
+            let hint = ["Couldn't load the latest activity"]
+            // The dialog of b asks for its activity between the two sharing tabs.
+            _ = try await dora.desktop.property("x1:share-permissions", of: "a")
+            async let ofB = Self.tab(of: dora.at(1))
+            try await dora.api.wait(.seconds(2))
+            _ = try await dora.desktop.property("x1:share-permissions", of: "b")
+            let first = try await ofB
+            expectEqual(first, hint)
+
+            // The request of b's sharing tab is lost.
+            try await dora.api.wait(.seconds(10))
+            _ = try await dora.desktop.property("x1:share-permissions", of: "a")
+            async let again = Self.tab(of: dora.at(1))
+            try await dora.api.wait(.seconds(1))
+            expectEqual(try await Self.tab(of: dora), hint)
+            let second = try await again
+            expectEqual(second, hint)
         }
     }
 

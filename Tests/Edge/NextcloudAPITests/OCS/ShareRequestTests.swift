@@ -83,7 +83,7 @@ import Testing
                 .has([
                     "permissions": 1, "item_type": "folder", "path": .text("\(place.path)/given"),
                 ]).string("id")
-            expectTrue(Int32(id) ?? 0 > 0, id)
+            expectTrue((1 << 52..<1 << 53).contains(Int(id) ?? 0), id)
             try await dora.ocs("GET \(Self.shares)").has([["id": .text(id), "share_with": "carl"]])
             try await carl.api.accept(try await place.id(of: "given"))
             try await carl.waitFor("\(place.mount)/", permissions: "SGDNV")

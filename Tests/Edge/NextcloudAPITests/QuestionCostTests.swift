@@ -1,0 +1,119 @@
+import Catalog
+import Formats
+import IORuntime
+import MetaNode
+import Node
+import SimulatedAPI
+import Synchronization
+import TestSupport
+import Testing
+
+/// The questions that the apps ask all the time cost no more for a large folder or many shares.
+@Suite struct QuestionCostTests {
+    /// Counts the queries of `dora`'s requests, and the rows that they read.
+    private final class Meter: Sendable {
+        private let cost = Mutex((queries: 0, rows: 0))
+
+        init(_ testbed: Testbed) throws {
+            for index in 0..<3 {
+                try #require(try testbed.node(index).meta).costs.observe {
+                    [weak self] work, tenant, rows in
+                    guard case .query(let query) = work, tenant.name == "dora" else { return }
+                    let count = (query.query as? BatchQuery)?.parts.count ?? 1
+                    self?.cost.withLock { $0 = ($0.queries + count, $0.rows + rows) }
+                }
+            }
+        }
+
+        func measure(_ work: () async throws -> Void) async throws -> (queries: Int, rows: Int) {
+            self.cost.withLock { $0 = (0, 0) }
+            try await work()
+            return self.cost.withLock { $0 }
+        }
+    }
+
+    private static let shareCount = 30
+
+    /// Runs a test in which `carl` has shared the files `f0` to `f29` with `dora`.
+    private static func withShares(
+        _ test: @escaping @Sendable (DAVClient, DAVClient, Meter) async throws -> Void
+    ) throws {
+        try DAVClient.run(.nextcloud) { dora, carl in
+            let names = (0..<Self.shareCount).map { "f\($0)" }
+            try await carl.api.create(names, in: "carl/x")
+            for name in names { try await carl.share("x/\(name)", with: dora) }
+            try await dora.api.eventually { try await dora.list("").count == 1 + names.count }
+            try await test(dora, carl, try Meter(dora.api.testbed))
+        }
+    }
+
+    @Test(.ci) func `the shares in a large folder are found without reading it`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            try await dora.api.create((1_000..<2_000).map { "\($0)" }, in: "dora/d")
+            try await dora.create("other")
+            for path in ["d/1000", "d/1999", "other"] {
+                _ = try await dora.api.link(dora.id(of: path))
+            }
+            let cost = try await Meter(dora.api.testbed).measure {
+                let shares = try await dora.ocs("GET \(sharing)/shares?path=/d&subfiles=true")
+                expectEqual(
+                    shares.list("").map { $0.string("path") }.sorted(), ["/d/1000", "/d/1999"])
+            }
+            expectTrue((250..<700).contains(cost.rows), "\(cost)")
+        }
+    }
+
+    @Test(.ci) func `an idle poll reads no share, and still notices every change`() throws {
+        try Self.withShares { dora, carl, meter in
+            let (first, second) = (try await carl.id(of: "x/f1"), try await carl.id(of: "x/f2"))
+            let changes: [() async throws -> Void] = [
+                { try await carl.expect(204, "PUT x/f0", "new") },
+                { try await carl.api.grant("viewer", on: first, to: "dora") },
+                { try await carl.api.expect(204, "DELETE files/\(second)/grants/dora") },
+                { try await dora.at(1).expect(201, "MOVE f3 (carl)", to: "ours (carl)") },
+                { try await carl.lock("x/f4") },
+                {
+                    try await carl.create("new"); try await carl.share("new", with: dora)
+                },
+                { try await carl.expect(204, "DELETE x") },
+            ]
+            var known = ""
+            for change in changes + [{}] {
+                for _ in 0..<2 {
+                    try await dora.api.wait(.seconds(2))
+                    _ = try await dora.desktop.property("d:getetag", of: "")
+                }
+                let listed = try await dora.property("d:getetag", of: "")
+                expectTrue(listed != known)
+                known = listed
+                let cost = try await meter.measure {
+                    expectEqual(try await dora.desktop.property("d:getetag", of: ""), listed)
+                }
+                expectTrue((1...3).contains(cost.queries), "\(cost)")
+                try await change()
+            }
+        }
+    }
+
+    @Test(.ci) func `a search looks up only the shares whose names match`() throws {
+        try Self.withShares { dora, _, meter in
+            let cost = try await meter.measure {
+                try await dora.ocs("GET search/providers/files/search?term=f29")
+                    .has(["entries": [["title": "f29 (carl)"]]])
+            }
+            expectTrue((1..<Self.shareCount).contains(cost.queries), "\(cost)")
+        }
+    }
+
+    @Test(.ci) func `the unified search has further pages`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            let names = (100..<230).map { "note\($0)" }
+            try await dora.api.create(names, in: "dora/d") { _ in "" }
+            let line = "GET search/providers/files/search?term=note"
+            let first = try await dora.ocs(line).has(["isPaginated": true, "cursor": 100])
+            let rest = try await dora.ocs(line + "&cursor=100").has(["isPaginated": false])
+            expectEqual(
+                (first.rows("entries", "title") + rest.rows("entries", "title")).sorted(), names)
+        }
+    }
+}
