@@ -187,6 +187,56 @@ def test_unsaved_text_survives_a_reload(shared_file):
     file.expect_everywhere("draft text", ada)
 
 
+def test_a_draft_from_before_a_share_is_not_copied_into_it(shared_file):
+    file = shared_file(b"offer\nlowest price")
+    ada = file.edit(0, file.owner)
+    ada.page.route("**/text?*", lambda route: route.abort())
+    write(ada, "my ")
+    expect(ada.text("Your changes are kept in this browser")).to_be_visible()
+    ada.page.on("dialog", lambda dialog: dialog.accept())
+    ada.page.reload()
+    ada.page.unroute("**/text?*")
+    file.owner.send("PUT", f"content/{file.id}", b"offer")
+    file.invite()
+    ada.allow.append("status of 409")
+    ada.press("Edit")
+    expect(ada.text("could show others text that was removed")).to_be_visible()
+    assert file.folder_contents == {"plan.txt": b"offer"}
+    ada.expect_accessible()
+    ada.press("Save to my files")
+    expect(ada.text("Saved as")).to_be_visible()
+    [copy] = [item for item in file.owner.send("GET", f"files/{file.owner.name}:1/children")["files"] if item["kind"] == "file"]
+    assert file.owner.send("GET", f"content/{copy['id']}") == b"my offer\nlowest price"
+
+
+def test_a_draft_becomes_a_copy_if_everyone_could_read_its_text(shared_file):
+    file = shared_file(b"text")
+    ada = type_without_saving(file)
+    file.owner.send("PUT", f"content/{file.id}", b"other")
+    ada.page.on("dialog", lambda dialog: dialog.accept())
+    ada.page.reload()
+    ada.page.unroute("**/text?*")
+    ada.press("Edit")
+    expect(ada.text("It is in “plan (conflicted copy")).to_be_visible()
+    assert sorted(file.folder_contents.values()) == [b"draft text", b"other"]
+
+
+def test_a_visitor_stays_with_a_file_whose_name_another_takes(shared_file, visit):
+    file = shared_file(b"old")
+    ada = file.edit(0)
+    guest = visit(file.owner.send("POST", f"files/{file.folder}/links", {"role": "editor"}, status=201)["url"], allow=EXPECTED_ERRORS)
+    guest.open("plan.txt")
+    start_editing(guest)
+    file.owner.send("PATCH", f"files/{file.id}", {"name": "2026.txt"})
+    file.owner.send("PUT", f"content/{file.folder}/plan.txt", b"new", status=201)
+    write(guest, "the ")
+    guest.key("Control+s")
+    for editor in guest, ada:
+        editor.expect_text("the old")
+        editor.expect_saved()
+    assert file.folder_contents == {"2026.txt": b"the old", "plan.txt": b"new"}
+
+
 def test_signing_out_offers_unsaved_text_and_then_removes_it(shared_file):
     file = shared_file(b"text")
     ada = type_without_saving(file)

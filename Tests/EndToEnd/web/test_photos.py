@@ -8,6 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from files.test_photos import upload_pair
+from web.locations import located_files, pixels_of, traces_in
 from web.visitor import DESKTOP, PHONE, png
 
 
@@ -79,10 +80,8 @@ def test_a_photo_in_the_timeline_can_be_swiped_shared_and_deleted_on_a_phone(use
     expect(ada.page.locator(".photo-caption > *")).to_have_text(["Jul 15, 2020, 12:00 PM", "trip"])
     swipe(ada, 280, 200, 100)
     expect(ada.page.get_by_role("img", name=old)).to_be_visible()
-    # The deletion must not overtake this request.
-    with ada.page.expect_response("**/locations"):
-        ada.press("Share")
-    expect(ada.heading(f"Share “{old}.png”")).to_be_visible()
+    ada.press("Share")
+    expect(ada.field("Include where they were taken")).not_to_be_checked()
     ada.key("Escape")
     ada.press("Delete")
     expect(ada.page.get_by_role("img", name=new)).to_be_visible()
@@ -127,7 +126,7 @@ def test_both_files_of_a_pair_are_downloaded_deleted_and_shared_with_a_notice_of
     expect(ada.text("Restored 2 items")).to_be_visible()
     tile(ada, "a.jpg").press("Space")
     ada.press("Share")
-    expect(ada.text("1 photo contains the location where it was taken")).to_be_visible()
+    ada.field("Include where they were taken").check()
     ada.field("Folder name").fill("Best")
     ada.press("Create link")
     expect(ada.button("Copy link")).to_be_visible()
@@ -135,15 +134,48 @@ def test_both_files_of_a_pair_are_downloaded_deleted_and_shared_with_a_notice_of
     assert names(f"{user.name}/Shared%20photos/Best") == ["a.jpg", "a.mov"]
 
 
-@pytest.mark.long
-def test_a_photo_that_the_first_release_decoded_may_contain_a_location(user, sign_in):
-    add_photos(user, "a")
-    ada = sign_in(user, routes={"**/locations": lambda route: route.fulfill(json={"with_location": 0, "complete": False})})
+def test_shared_copies_lose_their_location_and_are_deleted_with_their_photos(user, sign_in, tmp_path):
+    files = located_files(tmp_path)
+    for index, (name, content) in enumerate(files.items()):
+        user.send("PUT", f"content/{user.name}/trip/{name}?parents=true&modified_at=2015-01-01T12:{index:02}:00Z", content, status=201)
+    ada = sign_in(user)
     ada.open("Photos")
-    expect(ada.page.locator(".photo.decoded")).to_be_visible()
-    tile(ada, "a.png").press("Space")
+    expect(ada.page.locator(".photo")).to_have_count(len(files))
+    for name in files:
+        tile(ada, name).press("Space")
     ada.press("Share")
-    expect(ada.text("may contain the location")).to_be_visible()
+    ada.field("Folder name").fill("Best")
+    ada.expect_accessible()
+    ada.press("Create link")
+    expect(ada.page.locator(".photo-pairs li")).to_have_text(["other.mkv"], timeout=30_000)
+    ada.press("Leave out")
+    expect(ada.button("Copy link")).to_be_visible()
+    ada.key("Escape")
+    best = f"{user.name}/Shared%20photos/Best"
+
+    def names():
+        return {file["name"] for file in user.send("GET", f"files?path={best}&children=99")["children"]["files"]}
+
+    assert names() == set(files) - {"other.mkv"}
+    for name in names():
+        copy = tmp_path / f"copy-{name}"
+        copy.write_bytes(user.send("GET", f"content/{best}/{name}"))
+        assert (traces_in(files[name]) != [], traces_in(copy.read_bytes())) == (True, []), name
+        assert pixels_of(copy) == pixels_of(tmp_path / name), name
+
+    # 0.3.0 made plain copies, and kept no list of them.
+    user.send("PUT", f"content/{best}/plain.jpg", files["camera.jpg"], status=201)
+    before = names()
+    tile(ada, "camera.jpg").press("Space")
+    ada.press("Delete")
+    expect(ada.text("Moved “camera.jpg” and 2 shared copies to trash")).to_be_visible()
+    assert names() == before - {"camera.jpg", "plain.jpg"}
+    ada.press("Undo")
+    expect(ada.text("Restored 3 items")).to_be_visible()
+    ada.go("My files")
+    ada.menu_item("trip", "Delete").click()
+    expect(ada.text("Moved “trip” and 8 shared copies to trash")).to_be_visible()
+    assert names() == set()
 
 
 def serve_timeline(visitor, counts):

@@ -11,6 +11,7 @@ import * as format from "../core/format.js";
 import {folderName, locationOf} from "../core/locations.js";
 import {nameOf} from "../core/display-names.js";
 import {download} from "./downloads.js";
+import {isPhoto} from "./file-types.js";
 import {waitForJob} from "./jobs.js";
 import {foldName, uniqueName} from "./names.js";
 import {isBlocked} from "./scan.js";
@@ -77,11 +78,14 @@ export class FileActions {
      * @returns whether anything was deleted
      */
     async remove(files) {
+        const copies = !files.some(file => file.kind === "folder" || isPhoto(file)) ? [] : await loadDeferred()
+            .then(({sharedCopiesOf}) => sharedCopiesOf(files))
+            .catch(error => (showError(error, "Couldn’t look for shared copies of photos"), []));
         // "9" sorts after every timestamp. It is a placeholder until the real times are known.
         const deletion = {drive: drive.driveOf(files[0]), since: "9", until: "9"};
         ownDeletions.push(deletion);
         let last = "";
-        const removed = await this.#each(files, "Deleting", async file => {
+        const removed = await this.each([...files, ...copies], "Deleting", async file => {
             let time = null;
             try {
                 time = await withRetries(() => drive.remove(file), isGone);
@@ -97,7 +101,10 @@ export class FileActions {
         }, maxPendingChanges);
         deletion.until = last;
         if (removed.length === 0) return false;
-        toast(`Moved ${format.items(removed)} to trash`, {
+        const own = removed.filter(file => !copies.includes(file));
+        const what = [own.length > 0 && format.items(own),
+            own.length < removed.length && format.count(removed.length - own.length, "shared copy", "shared copies")];
+        toast(`Moved ${what.filter(Boolean).join(" and ")} to trash`, {
             action: {text: "Undo", run: () => this.restore(removed)},
             isPersistent: removed.length > persistentThreshold,
         });
@@ -118,8 +125,8 @@ export class FileActions {
         // Restore in reverse order of deletion, folders first, so that items return into their restored parents.
         const folders = files.filter(file => file.kind === "folder" && file.deleted_at)
             .sort((one, two) => String(one.deleted_at) < String(two.deleted_at) ? 1 : -1);
-        await this.#each(folders, "Restoring", restore, 1);
-        await this.#each(files.filter(file => !folders.includes(file)), "Restoring", restore, maxPendingChanges);
+        await this.each(folders, "Restoring", restore, 1);
+        await this.each(files.filter(file => !folders.includes(file)), "Restoring", restore, maxPendingChanges);
         this.#feed.publish(...restored.map(file => ({kind: "changed", file})));
         if (restored.length === 1) toast(`Restored “${restored[0].name}” to ${locationOf(restored[0])}`);
         else if (restored.length > 1) toast(`Restored ${format.items(restored)}`);
@@ -127,7 +134,7 @@ export class FileActions {
 
     /** @param {Item[]} files */
     async deletePermanently(files) {
-        const deleted = await this.#each(files, "Deleting",
+        const deleted = await this.each(files, "Deleting",
             file => withRetries(() => drive.deletePermanently(file), isGone), maxPendingChanges);
         if (deleted.length > 0) toast(`Permanently deleted ${format.items(deleted)}`);
     }
@@ -159,7 +166,7 @@ export class FileActions {
         if (moved.length === 0) return;
         const undo = async () => {
             await this.#moveBack(moved.filter(file => !replaced.has(file)), newIDs);
-            await this.#each([...replaced.keys()], "Moving back", file => this.#undoReplace(file, replaced.get(file)));
+            await this.each([...replaced.keys()], "Moving back", file => this.#undoReplace(file, replaced.get(file)));
         };
         toast(`Moved ${format.items(moved)} to “${folderName(folder)}”`, {action: {text: "Undo", run: undo}});
     }
@@ -173,7 +180,7 @@ export class FileActions {
     async #confirmCrossDriveMove(files, folder) {
         let count = 0;
         const links = [];
-        const checked = await this.#each(files, "Preparing to move", async file => {
+        const checked = await this.each(files, "Preparing to move", async file => {
             const found = await drive.nestedLinksOf(file);
             count += found.count;
             links.push(...found.links);
@@ -199,7 +206,7 @@ export class FileActions {
     /** @param {Item[]} files */
     async #moveBack(files, newIDs) {
         const isSameDrive = files.every(file => drive.areInDriveOf(drive.parentOf(file), [{id: newIDs.get(file)}]));
-        await this.#each(files, "Moving back", async file => {
+        await this.each(files, "Moving back", async file => {
             const id = newIDs.get(file);
             const moved = {...file, id};
             const back = drive.parentOf(file);
@@ -224,12 +231,12 @@ export class FileActions {
      * @param {Item} folder
      * @returns whether anything was copied
      */
-    async copy(files, folder, {keepsBoth = false} = {}) {
+    async copy(files, folder) {
         const copied = await this.#transferAll(files, folder, "Copying", async (file, options) => {
             const copy = () => drive.copy(file, folder, options);
             const created = await transfer(file, folder, copy, ({kind}) => kind === "name-taken");
             if (created) this.#changed(created);
-        }, keepsBoth);
+        });
         if (copied.length > 0) toast(`Copied ${format.items(copied)} to “${folderName(folder)}”`);
         return copied.length > 0;
     }
@@ -268,18 +275,18 @@ export class FileActions {
 
     /**
      * Moves or copies files into a folder, and prompts once for all name conflicts. Copies within the same folder get
-     * unique names without a prompt, as do all files with `keepsBoth`.
+     * unique names without a prompt.
      *
      * @param {Item[]} files
      * @param {Item} folder
      * @returns the files that were transferred
      */
-    async #transferAll(files, folder, verb, run, keepsBoth = false) {
+    async #transferAll(files, folder, verb, run) {
         const conflicts = files.filter(file => file.parent_id === folder.id);
         const isSameFolder = conflicts.length > 0;
         const others = files.filter(file => file.parent_id !== folder.id);
         const concurrency = drive.areInDriveOf(folder, files) ? maxPendingChanges : maxConcurrentRequests;
-        const result = await this.#each(others, verb, async file => {
+        const result = await this.each(others, verb, async file => {
             try {
                 await run(file, {});
             } catch (error) {
@@ -290,13 +297,13 @@ export class FileActions {
             return true;
         }, concurrency);
         if (conflicts.length === 0) return result;
-        const choice = isSameFolder || keepsBoth ? "keep" : await promptForConflict(conflicts, folder);
+        const choice = isSameFolder ? "keep" : await promptForConflict(conflicts, folder);
         if (choice === null || choice === "skip") return result;
         const children = await drive.childrenOf(folder)
             .catch(error => showError(error, `${verb} ${describePart(conflicts, files)} failed`));
         if (!children) return result;
         const names = new Set(children.map(child => foldName(child.name)));
-        const renamed = await this.#each(conflicts, verb, async file => {
+        const renamed = await this.each(conflicts, verb, async file => {
             if (choice === "replace" && file.kind !== "folder") {
                 const replaced = children.find(child => foldName(child.name) === foldName(file.name));
                 return run(file, {replace: true, replaced});
@@ -313,7 +320,7 @@ export class FileActions {
      *
      * @param {Item[]} files
      */
-    async #each(files, verb, run, concurrency = maxConcurrentRequests) {
+    async each(files, verb, run, concurrency = maxConcurrentRequests) {
         const finished = [];
         const failed = [];
         let waiting = [...files];

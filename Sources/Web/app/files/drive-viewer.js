@@ -56,10 +56,10 @@ export const source = {
     },
 };
 
-/** Options: `onShow` and `onClose`, as for `Viewer`. With `user` and `actions`, a `FileActions`, it offers changes. */
+/** Options: `onShow` and `onClose`, as for `Viewer`. With `user` and `actions`, it offers changes. `share` replaces the dialog. */
 export class DriveViewer extends Viewer {
-    /** @param {{user?: Me, actions?: import("./actions.js").FileActions, [option: string]: unknown}} options */
-    constructor({user, actions, ...options}) {
+    /** @param {{user?: Me, actions?: import("./actions.js").FileActions, share?(file: Item): void, [option: string]: unknown}} options */
+    constructor({user, actions, share, ...options}) {
         /** @param {Item} file */
         const edit = async file => {
             const saved = await (await loadDeferred()).editFile(file, actions?.feed);
@@ -72,7 +72,7 @@ export class DriveViewer extends Viewer {
             isEditable && canEdit(file) && iconButton("rename", "Edit",
                 () => edit(file).catch(error => showError(error, `Couldn’t edit “${file.name}”`))),
             favoriteButton(file),
-            canShare(file) && iconButton("share", "Share", () => openShareDialog(file, user)),
+            canShare(file) && iconButton("share", "Share", () => share ? share(file) : openShareDialog(file, user)),
             // Only the owner can delete a file that is shared by itself.
             canEdit(file) && file.parent_id !== null && iconButton("trash", "Delete", () => remove(file)),
         ].filter(Boolean)});

@@ -4,8 +4,8 @@ import {send} from "../api/client.js";
 import * as drive from "../api/drive.js";
 import {save} from "../api/edges.js";
 import {createLink, rules as readRules} from "../api/sharing.js";
-import {confirmAction, openDialog, showFormDialog} from "../components/dialog.js";
-import {createForm, field, select} from "../components/form.js";
+import {confirmAction, openDialog, showConfirmDialog, showFormDialog} from "../components/dialog.js";
+import {checkbox, createForm, field, select} from "../components/form.js";
 import {showError, toast} from "../components/toasts.js";
 import {button, element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
@@ -14,18 +14,18 @@ import {canEdit, canRead} from "../core/roles.js";
 import {FileActions} from "../files/actions.js";
 import {iconOf} from "../files/file-types.js";
 import {pickFolder} from "../files/folder-picker.js";
+import {foldName, uniqueName} from "../files/names.js";
 import {describeRules, passwordField} from "../sharing/links.js";
-import {locationNotice, locationsOfPhotos} from "../sharing/photo-locations.js";
 import {filesOfInput} from "../uploads/sources.js";
 import {dayOf} from "./dates.js";
 import {DeletedPhotos} from "./library.js";
+import {copyWithLocation, copyWithoutLocation, recordOriginals, sharedFolderName} from "./shared-copies.js";
 
-const sharedFolderName = "Shared photos";
 /** Keeps the URL within the 8 KB that proxies accept. */
 const maxFilesOfArchive = 500;
 /** Browsers drop downloads that start at the same time. */
 const downloadIntervalMilliseconds = 2_000;
-const maxListedPairs = 100;
+const maxListedFiles = 100;
 
 export class PhotoActions extends FileActions {
     #deleted = new DeletedPhotos();
@@ -78,7 +78,7 @@ function filesOf(photos) {
 /** @param {Photo[]} photos @param {Item[]} files */
 function confirmPairs(photos, files) {
     const pairs = photos.filter(({companions}) => companions);
-    const rows = pairs.slice(0, maxListedPairs).map(photo =>
+    const rows = pairs.slice(0, maxListedFiles).map(photo =>
         element("li", {}, filesOf([photo]).map(({name}) => `“${name}”`).join(" and ")));
     return confirmAction(`Move ${format.count(files.length, "file")} to trash?`, [
         element("p", {}, "These files belong together, and are deleted together:"),
@@ -181,36 +181,52 @@ function archiveURL(files) {
 /**
  * Copies photos into a new folder with a link. Returns the folder, or null if cancelled.
  *
- * @param {Photo[]} files
+ * @param {Photo[]} photos
+ * @param {FileActions} actions
  */
-export async function copyForSharing(files, actions) {
+export async function copyForSharing(photos, actions) {
     const rules = await readRules();
     if (!rules.allow_links) throw new Error(describeRules(rules));
-    let password;
     const hint = `Copies go into a new folder in “${sharedFolderName}”. Anyone with its link can view them.`;
-    const folder = await showFormDialog({
-        title: `Share ${format.count(files.length, "photo")}`, action: "Create link",
-        content: [field("Folder name", "name", {value: dayOf(files[0]), required: true, maxlength: 255, hint}),
-            rules.require_password && passwordField(rules), locationNotice(locationsOfPhotos(files))],
-        save: async values => {
-            password = values.password;
-            return drive.createFolder(await sharedFolder(), values.name.trim());
-        },
+    const chosen = await showFormDialog({
+        title: `Share ${format.count(photos.length, "photo")}`, action: "Create link",
+        content: [field("Folder name", "name", {value: dayOf(photos[0]), required: true, maxlength: 255, hint}),
+            rules.require_password && passwordField(rules), checkbox("Include where they were taken", "location")],
+        save: async values => ({values, folder: await drive.createFolder(await sharedFolder(), values.name.trim())}),
     });
-    if (!folder || !await actions.copy(filesOf(files), folder, {keepsBoth: true})) return null;
-    await createLink(folder, {role: "viewer", password});
+    if (!chosen) return null;
+    const {folder, values} = chosen;
+    const [originals, names, left] = [{}, new Set(), /** @type {Item[]} */ ([])];
+    /** @param {Item[]} files */
+    const copyAll = (files, copy) => actions.each(files, "Copying", async file => {
+        const name = names.has(foldName(file.name)) ? uniqueName(file.name, names) : file.name;
+        names.add(foldName(name));
+        const created = await copy(file, folder, name);
+        if (created) return void (originals[created.id] = file.id);
+        names.delete(foldName(name));
+        left.push(file);
+    });
+    await copyAll(filesOf(photos), values.location ? copyWithLocation : copyWithoutLocation);
+    if (left.length > 0 && await confirmLocations(left)) await copyAll(left, copyWithLocation);
+    if (Object.keys(originals).length === 0) return drive.remove(folder).then(() => null);
+    await recordOriginals(drive.parentOf(folder), originals);
+    await createLink(folder, {role: "viewer", password: values.password});
     return folder;
 }
 
-/** It starts out hidden from the timeline, where a copy would take the place of a deleted photo. */
+/** @param {Item[]} files those whose location can't be removed */
+function confirmLocations(files) {
+    const [names, more] = [files.slice(0, maxListedFiles), files.length - maxListedFiles];
+    return showConfirmDialog(`Include ${format.count(files.length, "file")} with a possible location?`, [
+        element("p", {}, "These files may show where they were taken, and that can’t be removed from them:"),
+        element("ul", {class: "plain-list photo-pairs"}, names.map(({name}) => element("li", {}, name))),
+        more > 0 && element("p", {class: "hint"}, `And ${format.number(more)} more.`),
+    ], [{text: "Include", outcome: true}, {text: "Leave out", outcome: false, kind: "primary"}]);
+}
+
+/** It starts out hidden from the timeline, where a copy would appear beside its photo. `sharedCopiesOf` finds it there. */
 async function sharedFolder() {
-    const path = `${ownDrivePath()}/${sharedFolderName}`;
-    try {
-        const [folder, chosen] = await Promise.all([send("POST", "folders", {body: {path}}), loadFolders()]);
-        await saveFolders([...chosen, {...folder, included: false}]);
-        return folder;
-    } catch (error) {
-        if (error.kind !== "name-taken") throw error;
-        return drive.find(path);
-    }
+    const [folder, chosen] = await Promise.all([drive.ensureFolder(`${ownDrivePath()}/${sharedFolderName}`), loadFolders()]);
+    if (!chosen.some(({id}) => id === folder.id)) await saveFolders([...chosen, {...folder, included: false}]);
+    return folder;
 }

@@ -6,8 +6,6 @@ import * as format from "../core/format.js";
 import {isPhoto} from "../files/file-types.js";
 
 const unknown = {with_location: 0, complete: false};
-/** Each takes a request. Further photos count as unknown. */
-const maxCheckedPhotos = 20;
 
 /** @param {Item} file */
 const countLocations = file => send("GET", `files/${file.id}/locations`).catch(() => unknown);
@@ -33,21 +31,6 @@ export async function locationsIn(file) {
     const found = await countLocations(file);
     return isPhoto(file) && found.with_location > 0
         ? "This file contains the location where it was taken" : describeLocations(found);
-}
-
-/**
- * Like `locationsIn`, for photos of the timeline. One without `has_location` may not have been examined yet.
- *
- * @param {Photo[]} photos
- */
-export async function locationsOfPhotos(photos) {
-    const others = photos.filter(photo => !photo.has_location);
-    const answers = await Promise.all(others.map((photo, index) =>
-        index < maxCheckedPhotos ? Promise.all([photo, ...photo.companions ?? []].map(countLocations)) : [unknown]));
-    const without = answers.filter(files => files.every(file => file.with_location === 0));
-    return describeLocations({
-        with_location: photos.length - without.length, complete: without.flat().every(file => file.complete),
-    });
 }
 
 /** @param pending a text or its promise, for which no dialog has to wait */

@@ -59,6 +59,8 @@ export class PhotosView {
         this.#viewer = new DriveViewer({
             user, actions: this.#actions, caption,
             /** @param {Photo} file */
+            share: file => this.#share([file]).catch(showError),
+            /** @param {Photo} file */
             onShow: file => navigate(linkTo("photos", file.id), {replace: true}),
             onClose: () => this.#isViewerAfterList ? history.back() : navigate(linkTo("photos"), {replace: true}),
         });
@@ -225,8 +227,9 @@ export class PhotosView {
         this.#timeline.render();
     }
 
-    async #share() {
-        const folder = await copyForSharing(this.#selection.files, this.#actions);
+    /** @param {Photo[]} photos */
+    async #share(photos = this.#selection.files) {
+        const folder = await copyForSharing(photos, this.#actions);
         if (!folder) return;
         this.#selection.clear();
         await openShareDialog(folder, this.#user);
