@@ -53,6 +53,7 @@ import Wire
         }
         try tree.setGrant(
             grant, of: self.recipient, on: item, in: found.folders, by: self.subject.user)
+        if grant != nil { RevokeNestedShareLinks.interruptMoves(of: found.items, in: tree) }
         let isExpiryChanged = grant != nil && expires != before?.expires
         return try tree.report(
             item, in: found.folders, for: self.subject, as: self.role == nil ? .unshared : .shared,

@@ -136,25 +136,12 @@ extension ShareLink {
             expires: self.lifetimeSeconds.map { entry.now + .seconds(Int64($0)) },
             password: self.password, options: self.options, encryptedSecret: self.encryptedSecret,
             payer: tree.quota.payer)
-        Self.interruptMoves(of: target, in: tree)
+        RevokeNestedShareLinks.interruptMoves(of: target.path.items, in: tree)
         try entry.quotas.addUsage(0, items: 1, paidBy: link.payer, to: self.drive)
         try entry.set(Tables.links[self.drive.slot, self.token.sha256], to: link)
         return try tree.report(
             target, as: .linkCreated,
             AuditDetails(of: link, after: nil))
-    }
-
-    /// Advances the change number of the target or its ancestor, if one `isLeaving`, so that its
-    /// move fails instead of missing the new link. See `RevokeNestedShareLinks`.
-    private static func interruptMoves(of target: AuthorizedItem, in tree: DriveTree) {
-        guard target.path.items.contains(where: \.isLeaving) else { return }
-        // A file's new ETag looks like an edit, so it gets one only if it is the source itself.
-        if !target.item.isFolder, target.item.isLeaving {
-            var file = target.item
-            file.recordChange(tree.entry.version)
-            tree.replace(target.item, with: file)
-        }
-        tree.propagate(target.path.items.filter(\.isFolder), FolderDelta())
     }
 }
 
