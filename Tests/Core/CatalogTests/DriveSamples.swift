@@ -139,6 +139,7 @@ enum DriveSamples {
             AnyCommand(TransferBucket(photos, from: team, to: ada)),
             AnyCommand(RemoveTeam(team)),
             AnyCommand(RecordJob(self.job(of: ada, 5), known: Timestamp(milliseconds: 0))),
+            AnyCommand(CancelJob(5, of: ada)),
             AnyCommand(
                 SetMounts(
                     [self.mount], of: ada, replacing: MountTable(revision: revision, mounts: []))),
@@ -295,6 +296,7 @@ enum DriveSamples {
             AnyCommand(MoveItem(path("c"), to: path("Ä/c"), in: drive, by: ada, replaces: true)),
             AnyCommand(DeleteItem(path("Ä"), in: drive, by: ada)),
             AnyCommand(PurgeItem(ItemNumber(rawValue: 2), in: drive, by: ada)),
+            AnyCommand(RemoveCopy(path("c"), in: drive, by: Subject(ada, job: 5), purges: true)),
             AnyCommand(EmptyTrash(of: drive, by: ada)),
             AnyCommand(DeleteFileVersions(revision...revision, of: deep, in: drive, by: ada)),
             AnyCommand(

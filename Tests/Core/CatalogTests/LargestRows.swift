@@ -169,6 +169,7 @@ struct LargestRows {
         try self.world.send(session)
         var job = DriveSamples.job(of: ada, 5)
         job.state = .failed(reason: Self.text(CatalogLimits.jobReasonBytes))
+        job.remaining = Array(repeating: .root, count: CatalogLimits.itemsPerSelection)
         try self.world.send(RecordJob(job, known: Timestamp(milliseconds: 0)))
         let id = accessKeyID(Self.text(CatalogLimits.accessKeyIDBytes.upperBound))
         try self.group.own([id.slot])

@@ -2,8 +2,8 @@ import OrderedStorage
 import Primitives
 import Wire
 
-/// A background job that copies a folder, moves it to another drive, or rewinds it. An edge runs it
-/// and records its progress. If that edge fails, another one resumes the job.
+/// A background job that copies items, moves them to another drive, or rewinds a folder. An edge
+/// runs it and records its progress. If that edge fails, another one resumes the job.
 @Wire public struct DriveJob: WireMessage, Equatable {
     public let id: UInt64
     public let user: UserName
@@ -26,6 +26,30 @@ import Wire
     public let totalBytes: UInt64
     /// Set if the job rewinds `source`. Its items are then the steps of a `RewindPlan`.
     public var rewind: Rewind?
+    /// Whether the drive gives the job's items a `JobMark`.
+    public var isMarked = false
+    /// The session that started the job, or `nil` if the record doesn't say.
+    public var signIn: SignIn?
+    /// Why the job was told to end. Its edge stops within a second, and then records the failure.
+    public internal(set) var stop: Stop?
+    /// The number of selected items that go into `target` under their own names, or 0 if the job
+    /// has a single source. `source` and `name` are those of the first one.
+    public var selectedCount: UInt32 = 0
+    /// The selected items that are yet to be done, in the drive of `source`.
+    @Limit(CatalogLimits.itemsPerSelection) public var remaining: [ItemNumber] = []
+
+    @Wire public struct SignIn: WireMessage, Equatable {
+        public let session: TokenHash
+        /// See `User.sessionEpoch`.
+        public let epoch: UInt32
+    }
+
+    /// Raw values are stored and never change.
+    public enum Stop: UInt8, CaseIterable, WireMessage {
+        case canceled = 1
+        /// Its session was revoked from another one.
+        case sessionRevoked = 2
+    }
 
     @Wire public struct Rewind: WireMessage, Equatable {
         @Label("to") public let time: Timestamp
@@ -37,8 +61,7 @@ import Wire
         @Tag(1) case running
         /// `result` is the copy, or the moved item in its new location.
         @Tag(2) case finished(result: ItemNumber)
-        /// The partial copy is permanently deleted, unless it has been modified, or lacks only
-        /// files that virus scanning withholds.
+        /// `reason` also says where the job stopped, and what became of a partial copy.
         @Tag(3) @Limit(CatalogLimits.jobReasonBytes) case failed(reason: String)
     }
 

@@ -96,17 +96,6 @@ public final class DriveTree {
         try self.view.access(of: subject, to: items)?.allows(role) ?? false
     }
 
-    /// Returns whether any of `folders` that is not among `others` has a grant.
-    func isShared(_ folders: [Item], beyond others: [Item]) throws(StoreError) -> Bool {
-        let known = Set(others.map(\.number))
-        for folder in folders where !known.contains(folder.number) {
-            if try self.entry.view.contains(Tables.grants.prefix(self.name, folder.number)) {
-                return true
-            }
-        }
-        return false
-    }
-
     /// Queues a `ShareNotice` for a recipient who gained or lost a role on an item.
     func notify(_ recipient: UserName, of role: DriveRole?, on item: Item, by user: UserName) {
         let notice = ShareNotice(
@@ -215,7 +204,8 @@ public final class DriveTree {
             throw self.abort(excess)
         }
         self.newChange = self.entry.version
-        self.replace(before, with: item)
+        let isForeign = item.job != nil && item.job?.id != self.subject?.job
+        self.replace(before, with: isForeign ? item.with(\.job, nil) : item)
         if let file = item.file, file.head.manifest != before?.file?.head.manifest {
             try self.scans.admit(file, to: item.number)
         }
@@ -305,6 +295,9 @@ public final class DriveTree {
             var folder = before
             folder.content = .folder(sums)
             folder.recordChange(below: self.entry.version)
+            if let mark = folder.job, let subject = self.subject, subject.job != mark.id {
+                folder.job?.isIntact = false
+            }
             self.folders.change(folder, from: before, at: Tables.items[self.name, folder.location])
             marked.append(folder)
             (difference.heightBefore, difference.height) = (height, folder.height)
@@ -346,9 +339,10 @@ public final class DriveTree {
         while try self.view.location(of: number) != nil {
             number = ItemNumber(random: self.entry.randomNumber())
         }
-        let item = Item(
+        var item = Item(
             number, in: folder.number, name, at: self.entry.now, by: user, self.entry.version,
             content)
+        item.job = self.subject?.job.map { JobMark(id: $0) }
         try self.write(item)
         return (item, self.propagate(folders, FolderDelta(of: item, isAdded: true)))
     }
@@ -425,11 +419,13 @@ public final class DriveTree {
         if place.missing.count > self.drive.freeItems(beside: root) {
             throw DriveRefusal.tooManyFiles
         }
-        // The replaced content becomes an old version, which must fit too.
+        // Replaced content becomes an old version, which must fit too.
         let charge = HistoryAllowance.charge(for: replaced, sharedBytes: sharedBytes)
-        guard try self.allowance.admits(charge, items: place.item?.weight ?? 0) else {
-            throw DriveRefusal.trashFull
-        }
+        let fits =
+            try place.item == nil
+            ? self.allowance.admitsNewItem(of: size - min(size, reserved), beside: root)
+            : self.allowance.admits(charge, items: place.item?.weight ?? 0)
+        guard fits else { throw DriveRefusal.trashFull }
     }
 
     /// Permanently deletes an item. What exceeds one command's budget is left to the expiry queue.

@@ -5,8 +5,9 @@ import Wire
 /// Keeps a drive's history (trash and old versions) within its allowance, which equals the quota,
 /// both in bytes and in items.
 ///
-/// Short-lived versions are evicted first, oldest first. Trash and all other versions follow, but
-/// only after `minRetention`, so that a flood of saves can't push out a good copy.
+/// The originals of moves (`DeleteItem.isMoved`) are evicted first, and then short-lived versions,
+/// oldest first. Trash and all other versions follow, but only after `minRetention`, so that a
+/// flood of saves can't push out a good copy.
 ///
 /// A version is charged only for what the next newer one doesn't share with it.
 struct HistoryAllowance {
@@ -17,6 +18,9 @@ struct HistoryAllowance {
     /// The maximum number of rows that one log entry reads and writes for evictions in one drive.
     /// Later entries do the rest.
     static let maxRowsPerEntry = 2_048
+
+    /// The time under which the history index lists the originals of moves, ahead of all else.
+    static let timeOfMoves = Timestamp(milliseconds: 0)
 
     let tree: DriveTree
 
@@ -62,6 +66,22 @@ struct HistoryAllowance {
         if plan.missingBytes == 0 || plan.freedBytes >= used, plan.missingItems == 0 { return true }
         return plan.rowsLeft <= 0 && used / 2 <= limit.bytes
             && self.tree.drive.historyItems / 2 <= limit.items
+    }
+
+    /// Returns whether a new item of `bytes` may be created. It adds no history, so a full allowance
+    /// doesn't stop it.
+    ///
+    /// But deleting is never refused, so creating and deleting could grow the trash forever. What
+    /// exceeds the allowance and can't be evicted therefore takes up free quota.
+    func admitsNewItem(of bytes: UInt64, beside root: Item) throws(StoreError) -> Bool {
+        let drive = self.tree.drive
+        guard let limit, let free = drive.freeBytes(beside: root) else { return true }
+        let excessBytes = drive.historyBytes - min(drive.historyBytes, limit.bytes)
+        let excessItems = drive.historyItems - min(drive.historyItems, limit.items)
+        if excessBytes <= free - min(free, bytes), excessItems < drive.freeItems(beside: root) {
+            return true
+        }
+        return try self.admits(0)
     }
 
     /// Evicts unprotected history until another `bytes` fit into the allowance.
@@ -156,9 +176,23 @@ struct HistoryAllowance {
         var plan = Plan(
             missingBytes: needed - min(needed, limit.bytes),
             missingItems: weight - min(weight, limit.items), rowsLeft: self.tree.evictionRowsLeft)
+        try self.addMovedItems(to: &plan)
         try self.addShortLivedVersions(to: &plan)
         try self.addUnprotectedRows(to: &plan)
         return plan
+    }
+
+    private func addMovedItems(to plan: inout Plan) throws(StoreError) {
+        let view = self.tree.entry.view
+        let cursor = view.scan(Tables.history.prefix(self.tree.name, Self.timeOfMoves))
+        while plan.isOpen, let (_, _, row) = try cursor.next()?.fields() {
+            self.chargeLookup(to: &plan)
+            // The sums of deleted folders are read from their rows, so flush the cache.
+            self.tree.writeFolders()
+            if let key = row.key(in: Tables.items), let item = try view.get(key), item.isMoved {
+                plan.add(item)
+            }
+        }
     }
 
     private func addShortLivedVersions(to plan: inout Plan) throws(StoreError) {
@@ -187,11 +221,14 @@ struct HistoryAllowance {
         let cursor = view.scan(Tables.history.prefix(self.tree.name))
         while plan.isOpen, let (_, since, row) = try cursor.next()?.fields() {
             self.chargeLookup(to: &plan)
-            guard self.tree.entry.clock.age(of: since) >= Self.minRetention else { return }
+            guard
+                since == Self.timeOfMoves
+                    || self.tree.entry.clock.age(of: since) >= Self.minRetention
+            else { return }
             if let key = row.key(in: Tables.fileVersions), let version = try view.get(key) {
                 if !version.isShortLived { plan.add(version, at: key) }
             } else if let key = row.key(in: Tables.items), let item = try view.get(key) {
-                plan.add(item)
+                if !item.isMoved { plan.add(item) }
             }
         }
     }

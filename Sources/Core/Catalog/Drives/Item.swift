@@ -39,9 +39,13 @@ import Wire
     var retentionDays: UInt16?
     /// Like `FileDetails.isOwnerOnly`, for a folder.
     public internal(set) var isOwnerOnly: Bool = false
-    /// Whether a move to another drive has begun to revoke its links since it last changed. See
-    /// `RevokeNestedShareLinks`.
+    /// Whether a move to another drive has begun to revoke its links and grants since it last
+    /// changed. See `RevokeNestedShareLinks`.
     var isLeaving: Bool = false
+    /// The job that created the item, unless somebody else has changed the item itself since.
+    public internal(set) var job: JobMark?
+    /// Whether it was last deleted as the original of a move. See `DeleteItem.isMoved`.
+    public internal(set) var isMoved: Bool = false
 
     /// The data specific to a folder or a file.
     @Wire public enum Content: WireMessage, Equatable {

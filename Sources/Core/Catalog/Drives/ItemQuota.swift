@@ -36,7 +36,9 @@ struct ItemQuota {
         }
         if growth > tree.drive.freeItems(beside: root) { return .tooManyFiles }
         // Otherwise creating and deleting would fill the trash without limit.
-        if before == nil, tree.drive.historyItems > limit, try !tree.allowance.admits(0) {
+        if before == nil, tree.drive.historyItems > limit,
+            try !tree.allowance.admitsNewItem(of: 0, beside: root)
+        {
             return .trashFull
         }
         // Guests and links must leave a part of the budget, or they could use it up and keep the

@@ -4,7 +4,8 @@ import Wire
 /// The principal of a drive request: a user, their teams, and the scope of their session or link.
 ///
 /// The edge supplies these from a cache that is at most one second old. The drive's group
-/// authorizes the request from the subject alone.
+/// authorizes the request from the subject alone. So only a credential may create one, for its own
+/// holder, which `StyleTests` enforces. What the system must know, it asks with `OwnerQueries`.
 @Wire public struct Subject: WireMessage, Equatable {
     @Label("_") public let user: UserName
     @Limit(CatalogLimits.teamsPerUser) public var teams: [Membership] = []
@@ -20,6 +21,8 @@ import Wire
     public var link: TokenHash?
     /// Whether the request is a rewind, a cleanup or a move. An owner's is no `MassChange`.
     public var isHarmless = false
+    /// The job that makes the request, if the drive should mark what it creates. See `JobMark`.
+    public var job: UInt64?
 
     /// The names whose grants apply: the user's and their teams'.
     public var recipients: [UserName] { [self.user] + self.teams.map(\.team) }

@@ -55,6 +55,8 @@ struct WriteRules {
         guard let command = self.tree.entry.command else { return true }
         // A command without a subject must come from a leader or an operator.
         guard let subject = self.tree.subject else { return command.proposer != .edge }
+        // The mark is its permission, since the job may have failed because its user lost access.
+        if let removal = command as? RemoveCopy { return removal.covers(before) }
         func mayEdit(_ items: [Item]?) throws(StoreError) -> Bool {
             try self.tree.allows(.editor, to: subject, on: items ?? [])
         }

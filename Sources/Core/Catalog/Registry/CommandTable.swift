@@ -89,6 +89,8 @@ public enum CommandTable {
         SetMembership.self,
         RemoveTeam.self,
         RecordJob.self,
+        CancelJob.self,
+        RemoveCopy.self,
 
         // The global index.
         PreregisterEntries.self,
@@ -224,7 +226,8 @@ public enum CommandTable {
             RevokeSignedURL.rules, RaiseURLEpoch.rules, ConfigureBucket.rules, ChangeObject.rules,
             ChangeUser.rules, InviteUser.rules,
             AcceptInvitation.rules, SetPassword.rules, SetTwoFactor.rules, RemoveUser.rules,
-            RevokeUserSession.rules, SetTeamMember.rules, SetMembership.rules, RemoveTeam.rules,
+            RevokeUserSession.rules, CancelJob.rules, SetTeamMember.rules, SetMembership.rules,
+            RemoveTeam.rules,
             AllowMemberLinks.rules, ChangeWebhook.rules,
             RevokeShareLink.rules, ChangeConfig.rules,
             UnlinkIdentity.rules, RevokeIdentitySessions.rules,

@@ -91,7 +91,59 @@ extension DriveWorld {
             try world.save(name, 8)
             try world.change(world.delete(path(name)))
         }
-        try expectEqual(world.send(world.put(path("c"), size: 1)), .driveRefused(.trashFull))
+        try expectEqual(world.send(world.put(path("c"), size: 5)), .driveRefused(.trashFull))
+        // A new file adds no history, so it needs only the quota that the trash hasn't taken.
+        try world.save("c", 4)
+        try expectEqual(world.send(world.put(path("d"), size: 1)), .driveRefused(.trashFull))
+    }
+
+    @Test(arguments: [true, false])
+    func `the originals of a manager's moves are evicted before any history`(isManager: Bool) throws
+    {
+        let (world, bob) = (try DriveWorld(quotaBytes: 10), user("bob"))
+        try world.change(SetGrant(.editor, to: bob, on: path(""), in: world.drive, by: ada))
+        try world.save("note", 1, 1)
+        for name in ["a", "b/c"] {
+            try world.save(name, 8)
+            let top = path(String(name.prefix(1)))
+            try world.change(
+                DeleteItem(top, in: world.drive, by: isManager ? ada : bob, isMoved: true))
+        }
+        try expectEqual(world.trash()?.sorted(), isManager ? ["b"] : ["a", "b"])
+        try expectEqual(world.versions("note"), isManager ? [1] : [])
+        let outcome = try world.send(world.put(path("note")))
+        #expect((outcome == .driveRefused(.trashFull)) == !isManager)
+    }
+
+    @Test func `a move revokes the grants below its source page by page, and no others`() throws {
+        let world = try DriveWorld()
+        let names = (0..<300).map { "\($0 % 2 == 0 ? "moved/deep" : "stays")/\($0)" }
+        for name in names {
+            try world.save(name, 1)
+            try world.change(
+                SetGrant(.viewer, to: user("bob"), on: path(name), in: world.drive, by: ada))
+        }
+        let item = unwrap(try world.item(path("moved")))
+        var (start, pages) = ([UInt8](), 0)
+        repeat {
+            let outcome = try world.send(
+                RevokeNestedShareLinks(
+                    below: DriveItem(item.number, in: world.drive), by: ada, start: start,
+                    beforeDeleting: item.change))
+            guard case .nestedLinksRevoked(let next) = outcome else { throw DriveWorld.Refused() }
+            (start, pages) = (next, pages + 1)
+        } while !start.isEmpty
+        #expect(pages > 1)
+        let left = try world.query(GrantsQuery(on: nil, in: world.drive, for: ada)).found?.items
+        expectEqual(
+            left?.map(\.located.folders.first?.name.description),
+            Array(repeating: "stays", count: 150))
+        // A grant that the move would miss keeps its source in place.
+        try world.change(
+            SetGrant(.viewer, to: user("bob"), on: path(names[0]), in: world.drive, by: ada))
+        let delete = DeleteItem(
+            path("moved"), in: world.drive, by: ada, precondition: .change(item.change))
+        try expectEqual(world.send(delete), .driveRefused(.changed))
     }
 
     @Test func `eviction gets past more protected rows than one entry reads`() throws {

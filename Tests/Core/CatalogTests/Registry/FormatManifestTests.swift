@@ -12,6 +12,7 @@ import Wire
         ClusterVersion.release01.rawValue: ["command 116 ", "query 115 ", "row 72"],
         ClusterVersion.release04.rawValue: [
             "query 155 ",
+            "command 260 ", "command 261 ", "job-fields ",
             "command 256 ", "command 257 ", "row 55", "group-version ",
             "row 147", "row 148",
         ],
@@ -111,6 +112,7 @@ import Wire
         formats.append(Self.format("user-lock", DriveSamples.userLock.encoded))
         formats.append(Self.format("folder-mode", DriveSamples.folderMode.encoded))
         formats += try Self.extendedFormats()
+        formats += try RecordJobTests.extendedSamples().map { Self.format("job-fields", $0) }
         formats += try DerivedTests.extendedSamples().map { Self.format("derived", $0) }
         formats += HashStateTests.extendedSamples().map { Self.format("hash-state", $0) }
         formats += GlobalIndexTests.extendedSamples.map { Self.format("global-index", $0) }

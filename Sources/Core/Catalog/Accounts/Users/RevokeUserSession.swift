@@ -9,6 +9,8 @@ import Wire
 
     @Label("_") public let token: TokenHash
     @Label("of") public let user: UserName
+    /// Whether the jobs that the session has started end too. They don't if it signs itself out.
+    public private(set) var endsJobs = false
 
     public enum Outcome: UInt8, CommandOutcome {
         case sessionRevoked = 55
@@ -23,6 +25,11 @@ import Wire
         }
         guard let session else { return .noSuchSession }
         try CreateUserSession.delete(session, in: entry)
+        if self.endsJobs {
+            for job in try entry.view.jobs(of: self.user) where job.signIn?.session == self.token {
+                try job.end(for: .sessionRevoked, in: entry)
+            }
+        }
         entry.wakeClients(of: self.user)
         return .sessionRevoked
     }

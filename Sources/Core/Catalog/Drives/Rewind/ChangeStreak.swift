@@ -78,7 +78,7 @@ struct MassChangeWatch {
 
     func noteDeletion(of item: Item, in folders: [Item]) throws(StoreError) {
         let files = item.sums?.files ?? 1
-        guard files > 0 else { return }
+        guard files > 0, !(self.tree.entry.command is RemoveCopy) else { return }
         let start = try self.timeOfCopy(of: item) ?? self.tree.entry.now
         self.note(.init(start: start, deleted: files), of: item, in: folders)
     }

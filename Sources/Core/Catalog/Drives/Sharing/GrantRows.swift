@@ -34,6 +34,17 @@ extension Grant {
 }
 
 extension DriveTree {
+    /// Returns whether any of `folders` that is not among `others` has a grant.
+    func isShared(_ folders: [Item], beyond others: [Item]) throws(StoreError) -> Bool {
+        let known = Set(others.map(\.number))
+        for folder in folders where !known.contains(folder.number) {
+            if try self.entry.view.contains(Tables.grants.prefix(self.name, folder.number)) {
+                return true
+            }
+        }
+        return false
+    }
+
     /// Writes or deletes a grant, releases the claims that it no longer allows, and informs the
     /// recipient.
     func setGrant(

@@ -107,8 +107,10 @@ public enum CatalogLimits {
     public static let teamsPerUser = 100
     public static let usersPerTeam = 1_000
     public static let recoveryCodes = 16
-    /// The maximum number of jobs per user within `jobLifetime`.
+    /// The maximum number of a user's running jobs. Finished ones are forgotten to stay within it.
     public static let jobsPerUser = 100
+    /// The maximum number of items that one job is given. Their contents don't count.
+    public static let itemsPerSelection = 2_500
     /// The log time for which a job is kept after its last step.
     public static let jobLifetime: Duration = .seconds(86_400)
     public static let jobReasonBytes = 1_024
