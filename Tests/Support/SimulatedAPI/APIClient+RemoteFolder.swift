@@ -12,6 +12,15 @@ extension APIClient {
     package func withFolder(
         _ path: String, _ test: @escaping @Sendable (RemoteFolder) async throws -> Void
     ) async throws {
+        try await self.withClient {
+            try await test(RemoteFolder.open(path, createsMissing: true, client: $0))
+        }
+    }
+
+    /// Runs a test with the command line's client, signed in as this user.
+    package func withClient(_ test: @escaping @Sendable (FileClient) async throws -> Void)
+        async throws
+    {
         let machine = self.testbed.cluster.clientMachine
         let environment = machine.environment
         let edges = self.testbed.cluster.machines.map { EdgeAddress(SimulatedClient.edge(of: $0)) }
@@ -19,9 +28,7 @@ extension APIClient {
         let finished: Void? = await self.testbed.cluster.run(on: machine, timeout: .seconds(600)) {
             let client = FileClient(environment, loop: environment.loops[0], options: options)
             defer { client.close() }
-            do {
-                try await test(RemoteFolder.open(path, createsMissing: true, client: client))
-            } catch { Issue.record(error) }
+            do { try await test(client) } catch { Issue.record(error) }
         }
         expectTrue(finished != nil, "the test timed out")
     }

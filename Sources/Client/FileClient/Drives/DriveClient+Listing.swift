@@ -7,9 +7,12 @@ extension DriveClient {
     private static let treePageEntries = 5_000
 
     /// Returns one page of a folder's children, or of everything below it in depth-first order.
+    ///
+    /// - Parameter snapshot: That of the previous page's `tree`, if the listing is deep.
     package func children(
-        ofFolder id: String, isDeep: Bool = false, after cursor: String?, about subject: String
-    ) async throws(FileClientError) -> (files: [FileDocument], next: String?) {
+        ofFolder id: String, isDeep: Bool = false, after cursor: String?, snapshot: String? = nil,
+        about subject: String
+    ) async throws(FileClientError) -> (files: [FileDocument], next: String?, tree: TreeDocument?) {
         let place = cursor.map { [("cursor", $0)] } ?? []
         let limit = isDeep ? Self.treePageEntries : TransferBounds.pageKeys
         let fields =
@@ -17,9 +20,11 @@ extension DriveClient {
             + "version_id,executable,owner_only"
         let query = [("limit", "\(limit)"), ("fields", fields)] + place
         let (files, next): ([FileDocument]?, String?)
+        var tree: TreeDocument?
         if isDeep {
-            let page = try await self.fetch(API.listTree(id, query: query, about: subject))
-            (files, next) = (page.files, page.nextCursor)
+            let query = query + [("snapshot", snapshot ?? "0")]
+            tree = try await self.fetch(API.listTree(id, query: query, about: subject))
+            (files, next) = (tree?.files, tree?.nextCursor)
         } else {
             let page = try await self.fetch(API.listChildren(id, query: query, about: subject))
             (files, next) = (page.files, page.nextCursor)
@@ -28,7 +33,7 @@ extension DriveClient {
         guard let files, next == nil || (next != cursor && next != "") else {
             throw .malformedResponse(subject: subject)
         }
-        return (files, next)
+        return (files, next, tree)
     }
 
     /// Returns the file or folder at a path, or `nil` if there is none.

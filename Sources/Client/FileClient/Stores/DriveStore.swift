@@ -1,5 +1,6 @@
 import APIDocuments
 import HTTPSyntax
+import Primitives
 import Synchronization
 
 /// Drives, over the files API. As in sync, small files are transferred in batches, and large ones
@@ -19,9 +20,15 @@ struct DriveStore: RemoteStore {
         // The folders that contain the last entry, outermost first.
         var open = [(id: folder.id, key: path.key)]
         var cursor: String?
+        var last: (snapshot: String?, change: ChangeNumber?)?
         repeat {
-            let (entries, next) = try await self.drives.children(
-                ofFolder: folder.id, isDeep: isDeep, after: cursor, about: path.description)
+            let (entries, next, tree) = try await self.drives.children(
+                ofFolder: folder.id, isDeep: isDeep, after: cursor, snapshot: last?.snapshot,
+                about: path.description)
+            // The pages come from one snapshot, or a file that moves to an earlier name would be
+            // missed. If the server has dropped it, only an unchanged folder is complete.
+            if let last, last.change != tree?.folder.change { throw .changedWhileRead(path) }
+            last = (tree?.snapshot, tree?.folder.change)
             var page = ListingPage()
             page.next = next
             // List an empty folder as its own key. Otherwise `forEachPage` would find nothing, and
@@ -47,6 +54,34 @@ struct DriveStore: RemoteStore {
             }
             cursor = try await take(page) ? next : nil
         } while cursor != nil
+    }
+
+    /// Reads the totals that folders store. A folder is listed only to find its subfolders.
+    func usage(
+        of path: RemotePath, depth: Int, show: (Usage) -> Bool
+    ) async throws(FileClientError) {
+        guard let top = try await self.drives.file(at: path) else { throw .noSuchObject(path) }
+        func visit(_ folder: FileDocument, at key: String, _ depth: Int)
+            async throws(FileClientError) -> Bool
+        {
+            var unseen = depth > 0 ? folder.folderCount : 0
+            var cursor: String?
+            while unseen > 0 {
+                let page = try await self.drives.children(
+                    ofFolder: folder.id, after: cursor, about: path.description)
+                for child in page.files where child.isFolder {
+                    unseen -= 1 + child.folderCount
+                    guard try await visit(child, at: key + child.name + "/", depth - 1) else {
+                        return false
+                    }
+                }
+                cursor = page.next
+                if cursor == nil { break }
+            }
+            let name = key.isEmpty ? path.bucket : key
+            return show(Usage(name: name, objects: folder.fileCount, sizeBytes: folder.sizeBytes))
+        }
+        _ = try await visit(top, at: top.isFolder ? path.folderPrefix : path.key, depth)
     }
 
     func object(at path: RemotePath) async throws(FileClientError) -> RemoteObject? {

@@ -11,6 +11,13 @@ package protocol RemoteStore: Sendable {
         _ path: RemotePath, isDeep: Bool, take: (ListingPage) async throws(FileClientError) -> Bool
     ) async throws(FileClientError)
 
+    /// Totals the objects in each folder below `path`, down to `depth` levels. Passes each folder
+    /// to `show` as soon as it is complete, and the grand total last. Stops if `show` returns
+    /// `false`.
+    ///
+    /// - Throws: `.noSuchObject` if nothing matches and `path` is not a bucket.
+    func usage(of path: RemotePath, depth: Int, show: (Usage) -> Bool) async throws(FileClientError)
+
     /// Returns the object with exactly this key as it would be listed, or `nil` if there is none.
     func object(at path: RemotePath) async throws(FileClientError) -> RemoteObject?
 
@@ -83,11 +90,7 @@ extension RemoteStore {
         return isTaken
     }
 
-    /// Totals the objects in each folder below `path`, down to `depth` levels. Passes each folder
-    /// to `show` as soon as it is complete, and the grand total last. Stops if `show` returns
-    /// `false`.
-    ///
-    /// - Throws: `.noSuchObject` if nothing matches and `path` is not a bucket.
+    /// Totals a listing of all objects.
     package func usage(
         of path: RemotePath, depth: Int, show: (Usage) -> Bool
     ) async throws(FileClientError) {
