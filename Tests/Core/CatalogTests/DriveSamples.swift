@@ -395,6 +395,8 @@ enum DriveSamples {
         AnyQuery(MountsQuery(of: ada)), AnyQuery(InboxQuery(of: ada)),
         AnyQuery(LocksQuery(deep, in: drive, for: subject, at: Timestamp(milliseconds: 5))),
         AnyQuery(FilesQuery(in: .root, of: drive, for: subject, after: [1])),
+        AnyQuery(
+            MovedItemsQuery(below: .root, since: VersionID(rawValue: 7), in: drive, for: subject)),
         AnyQuery(ContentsQuery([.init(.root, version: revision)], in: drive, for: subject)),
         AnyQuery(UploadPreflightQuery(for: 5, at: deep, in: drive, by: subject)),
         AnyQuery(

@@ -105,7 +105,7 @@ struct NotificationDelivery: DeliveryQueue {
         -> [UserName]
     {
         let cluster = self.lead.cluster
-        if notification.kind == .virusFound {
+        if notification.kind == .virusFound || notification.kind == .releaseNeeded {
             return try await cluster.index(deadline: self.deadline).administrators().map(\.name)
         }
         guard notification.kind != .configChanged else {

@@ -75,5 +75,12 @@ import Wire
     public let folder: ItemNumber
     /// The folder's name, or `nil` for the root.
     public let folderName: ItemName?
-    public let object: FoundObject
+    public private(set) var object: FoundObject
+
+    /// The same file, with its content withheld until that has a verdict.
+    public var awaitingVerdict: FoundContent {
+        var content = self
+        content.object = self.object.awaitingVerdict
+        return content
+    }
 }

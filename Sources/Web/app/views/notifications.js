@@ -41,6 +41,11 @@ const kinds = {
     fileQuarantined: {icon: "warning", text: ({item}) => ["A virus was found in a version of ", item, ", which is now blocked"]},
     virusFound: {icon: "warning", text: ({notification}) => [element("b", {}, notification.name),
         " was found in a file, which is now in ", element("a", {href: linkTo("quarantine")}, "quarantine")]},
+    fileBlocked: {icon: "block", text: ({item}) =>
+        [item, " couldn’t be scanned for viruses, and is blocked. The administrators were asked to release it"]},
+    releaseNeeded: {icon: "block", text: ({notification}) => [`A file in the drive “${notification.name}” couldn’t be scanned for viruses. `,
+        "It is blocked until you release it from ", element("a", {href: linkTo("quarantine")}, "quarantine")]},
+    fileReleased: {icon: "check", text: ({item}) => ["An administrator released ", item, ", so it can be opened"]},
     fileDamaged: {icon: "warning", text: ({item}) => [item, " doesn’t have the content that was uploaded. Upload it again"]},
     webhookDisabled: {icon: "warning", text: ({notification}) =>
         ["Your ", element("a", {href: linkTo("account", "webhooks")}, "webhook"), ` to ${notification.name} was disabled`]},

@@ -8,6 +8,7 @@ import Wire
     private static let virus = ScanVerdict.infected(signature: "Test.Own")
     static let queries = [
         AnyQuery(DueContentQuery(of: DriveItem(.root, in: ada.drive))),
+        AnyQuery(VerdictQuery(on: ManifestID(rawValue: 7), in: ada.drive)),
         AnyQuery(FindingsQuery(isInfected: true, after: KeySuffix([1]), limit: 5)),
     ]
 
@@ -139,6 +140,17 @@ import Wire
         try self.world.setScanning(ScanPolicy(generation: 1))
         try self.scan(item, .infected(signature: found))
         try expectEqual(self.status("a")?.mayRead, mayRead)
+    }
+
+    @Test(arguments: [UnscannedReason.malformedArchive, .scannerFailed])
+    func `a rescan withdraws clean only if a zip's members were skipped`(
+        reason: UnscannedReason
+    ) throws {
+        let item = try self.put("a")
+        try self.scan(item, .clean)
+        try self.world.setScanning(ScanPolicy(generation: 1))
+        try self.scan(item, .notScanned(reason))
+        try expectEqual(self.status("a")?.verdict == .clean, reason == .scannerFailed)
     }
 
     @Test func `a finding is deleted with its content`() throws {

@@ -15,6 +15,7 @@ import Wire
             "command 260 ", "command 261 ", "job-fields ",
             "command 256 ", "command 257 ", "row 55", "group-version ",
             "row 147", "row 148",
+            "query 165 ", "query 166 ",
         ],
         ClusterVersion.release02.rawValue: [
             "grantee 4 ", "encrypted-url ", "unknown-age 101 ",

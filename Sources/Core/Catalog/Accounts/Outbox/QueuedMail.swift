@@ -102,7 +102,7 @@ extension UserNotification.Kind {
     /// Any other kind concerns the account's security, and is always mailed at once.
     var mailTopic: MailTopic? {
         [.shared, .addedToTeam, .memberAdded].contains(self)
-            ? .shares : self == .filesReceived ? .files : nil
+            ? .shares : [.filesReceived, .fileBlocked, .fileReleased].contains(self) ? .files : nil
     }
 }
 

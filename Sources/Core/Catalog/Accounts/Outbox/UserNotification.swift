@@ -45,11 +45,18 @@ import Wire
         /// The drive has an infected file. It goes to the administrators, and the name is the
         /// signature.
         case virusFound = 35
+        /// The file, or an old version of it, couldn't be scanned, and so needs a release.
+        case fileBlocked = 36
+        /// The drive has such a file. It goes to the administrators.
+        case releaseNeeded = 37
+        /// An administrator has released the file, or an old version of it.
+        case fileReleased = 38
 
         /// Whether only those with access to the item may learn of the event.
         public var concernsItem: Bool {
             [.shared, .filesReceived, .addedToTeam, .teamJoined, .memberAdded, .massChange]
                 .contains(self) || self == .fileDamaged || self == .fileQuarantined
+                || self == .fileBlocked || self == .fileReleased
         }
     }
 

@@ -24,6 +24,13 @@ extension Inbox.Entry {
         case .fileDamaged: "\(item) doesn't have the content that was uploaded. Upload it again"
         case .fileQuarantined: "A virus was found in a version of \(item), which is now blocked"
         case .virusFound: "\(item) was found in the drive “\(event.item.drive)”, and is blocked"
+        case .fileBlocked:
+            "\(item) couldn't be scanned for viruses, and is blocked. "
+                + "The administrators were asked to release it"
+        case .releaseNeeded:
+            "A file in the drive \(item) couldn't be scanned for viruses. "
+                + "It is blocked until you release it in the admin console"
+        case .fileReleased: "An administrator released \(item), so it can be opened"
         case .emailChanged: "\(who) changed your email address"
         case .passwordRecovered: "Your password was reset with a link from an email"
         case .configChanged: "The server's settings for \(item) were changed"

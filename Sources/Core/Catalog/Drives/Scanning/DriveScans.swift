@@ -48,6 +48,13 @@ struct DriveScans {
         guard let policy = self.policy, policy != old else { return }
         self.tree.invalidate()
         self.entry.invalidate(.drive(self.tree.name))
+        // The strict rule also blocks what couldn't be scanned before.
+        if policy.isOn, policy.isStrict, old?.isOn != true || old?.isStrict != true,
+            try self.entry.view.contains(Tables.findings.prefix(0, self.tree.name)),
+            try self.entry.view.clusterVersion() >= .release04
+        {
+            try self.tellAdministrators(.releaseNeeded, named: self.tree.name.text)
+        }
         guard policy.isOn, old?.isOn != true || old?.generation != policy.generation else { return }
         let version = self.entry.version
         try self.work.update(in: self.entry) { cursor in
@@ -56,7 +63,8 @@ struct DriveScans {
         }
     }
 
-    /// Writes a row. A new verdict drops cached answers, which also has leases checked again.
+    /// Writes a row. A new verdict drops cached answers, which also has leases checked again, and
+    /// is reported if it blocks or releases the content.
     func replace(_ old: ScanRow, with new: ScanRow, of content: ManifestID) throws(StoreError) {
         var row = new
         if row.verdict != old.verdict { row.time = self.entry.now }
@@ -70,20 +78,38 @@ struct DriveScans {
         self.tree.invalidate(only: changesAccess || isFinding ? nil : row.item)
         if isFinding { self.entry.invalidate(.access(self.tree.name)) }
         self.entry.invalidate(.drive(self.tree.name))
+        if isFinding, let signature = row.verdict.signature {
+            try self.tellAdministrators(.virusFound, named: signature)
+            return try self.tellOwner(.fileQuarantined, about: row.item)
+        }
+        guard try self.entry.view.clusterVersion() >= .release04 else { return }
+        if old.verdict.reason == nil, row.verdict.reason != nil, !row.mayRead(under: policy) {
+            try self.tellAdministrators(.releaseNeeded, named: self.tree.name.text)
+            try self.tellOwner(.fileBlocked, about: row.item)
+        } else if changesAccess, case .released = row.verdict {
+            try self.tellOwner(.fileReleased, about: row.item)
+        }
     }
 
-    /// Notifies the owner of a finding, and the administrators, who don't get the file's name.
-    func report(_ signature: String, in number: ItemNumber) throws(StoreError) {
-        let (drive, notifications) = (self.tree.name, self.entry.notifications)
-        try notifications.queue(
-            .virusFound, for: .everyone, about: DriveItem(.root, in: drive), named: signature,
-            by: nil, from: drive)
+    /// Notifies the administrators, who don't get the file's name.
+    private func tellAdministrators(
+        _ kind: UserNotification.Kind, named name: String
+    ) throws(StoreError) {
+        let drive = self.tree.name
+        try self.entry.notifications.queue(
+            kind, for: .everyone, about: DriveItem(.root, in: drive), named: name, by: nil,
+            from: drive)
+    }
+
+    private func tellOwner(
+        _ kind: UserNotification.Kind, about number: ItemNumber
+    ) throws(StoreError) {
         guard let owner = UserName(self.tree.owner.text),
             let item = try self.tree.view.item(number)
         else { return }
-        try notifications.queue(
-            .fileQuarantined, for: owner, about: DriveItem(number, in: drive),
-            named: item.name.description, by: nil, from: drive)
+        try self.entry.notifications.queue(
+            kind, for: owner, about: DriveItem(number, in: self.tree.name),
+            named: item.name.description, by: nil, from: self.tree.name)
     }
 }
 

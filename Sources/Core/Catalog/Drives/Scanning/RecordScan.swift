@@ -118,9 +118,6 @@ import Wire
             row.generation = policy.generation
             try tree.scans.replace(old, with: row, of: target.content)
         }
-        if case .infected(let signature) = row.verdict, !old.verdict.isInfected {
-            try tree.scans.report(signature, in: row.item)
-        }
         try RetainedSaves(tree: tree).note(row.verdict, on: target.content, of: target.file.number)
         return .workRecorded
     }

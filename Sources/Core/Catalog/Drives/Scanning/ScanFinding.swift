@@ -55,6 +55,24 @@ import Wire
     }
 }
 
+/// Returns the status of content that a visitor has stored, unless the drive isn't scanned. It
+/// checks no permission: a sender may not see the file, and the edge asks only about their upload.
+@Wire public struct VerdictQuery: Query {
+    public static let rules = QueryRules(tag: 166, mayAnswerFromMemory: false)
+
+    @Label("on") public let content: ManifestID
+    @Label("in") public let drive: BucketName
+
+    public var slot: Slot? { self.drive.slot }
+
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ScanStatus> {
+        guard let policy = try view.drive(self.drive).scanPolicy(),
+            let row = try view.get(Tables.scans[self.drive, self.content])
+        else { return .absent }
+        return .found(ScanStatus(row.verdict, mayRead: row.mayRead(under: policy)))
+    }
+}
+
 /// Lets everybody who has access read infected or unscanned content, and records that in its
 /// drive's audit log.
 @Wire public struct ReleaseFinding: ScopedCommand, DelegatedCommand {

@@ -12,6 +12,11 @@ extension FoundObject {
         FoundObject(self.head, self.manifest ?? self.withheldManifest)
     }
 
+    /// The same content, withheld until it has a verdict.
+    public var awaitingVerdict: FoundObject {
+        self.subject(to: ScanStatus(.pending, mayRead: false))
+    }
+
     /// Returns the content under a verdict, which may withhold its manifest.
     func subject(to status: ScanStatus?) -> FoundObject {
         let isWithheld = status?.mayRead == false

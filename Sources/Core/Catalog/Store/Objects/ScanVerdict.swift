@@ -49,6 +49,8 @@ import Wire
     func updated(by result: ScanVerdict) -> ScanVerdict {
         switch (self, result) {
         case (.released(let known), .infected(let found)): known == found ? self : result
+        // This shows that the earlier scan was incomplete too.
+        case (.clean, .notScanned(.malformedArchive)): result
         case (_, .infected), (_, .clean), (.pending, .notScanned), (.notScanned, .notScanned):
             result
         case (_, .pending), (_, .notScanned), (_, .released): self
@@ -65,7 +67,7 @@ public enum UnscannedReason: UInt8, CaseIterable, WireMessage {
     case scannerFailed = 3
     /// The scanner is configured to answer `OK` for what it skips.
     case alertsOff = 4
-    /// It is a zip file with members that its directory doesn't list, which the scanner skips.
+    /// It is a zip file with members that the scanner skips, such as unlisted ones.
     case malformedArchive = 5
 
     /// The name in the API.
