@@ -2171,7 +2171,7 @@ paths:
         A folder stands for its contents. The first five actions are problems, and are listed first: `purged`
         (permanently deleted) and `moved_out` (of this folder) can't be restored; `moved_in` stays where it is;
         `version_missing` keeps its content, because the version was evicted or is hidden from the user;
-        `older_version` gets the closest earlier one. Each page is planned from the current state. Fails with 409 if the
+        `older_version` gets the closest earlier one. All pages show the current state. Fails with 409 if the
         time is outside the folder's history (`outside-history`), or if its subfolders and changes number more than
         250,000 (`too-many-changes`).
       parameters:
@@ -2789,6 +2789,7 @@ paths:
                           enum: [shared, filesReceived, addedToTeam, teamJoined, passwordReset, twoFactorReset, massChange,
                                  identityLinked, identityUnlinked, signInDue, suspended,
                                  webhookDisabled, webhookDeleted, memberAdded, fileDamaged, fileQuarantined, virusFound,
+                                 fileBlocked, releaseNeeded, fileReleased,
                                  emailChanged, passwordRecovered, configChanged]
                         file_id: {type: string, description: The item or drive that it concerns}
                         name: {type: string, description: "The item's name at the time. For memberAdded, the member's"}
@@ -3178,6 +3179,7 @@ paths:
       description: >
         A zip archive has a length and an ETag, and its download can be resumed at any edge with a range request, as
         long as the folder hasn't changed. A tar archive can't be resumed, but can hold any number of files.
+        An item that is moved within the folder meanwhile is at its new path, and may be at its old one too.
       parameters:
         - {name: format, in: query, schema: {type: string, enum: [zip, tar], default: zip}}
         - name: only

@@ -28,6 +28,8 @@ package final class DriveAccess: Sendable {
     package let traffic: TrafficMeter
     package let watchers: DriveWatchers
     let thumbnails: ThumbnailDecoder
+    let scanner: ScannerCondition
+    let rewindPreviews: RewindPreviews
     let logger: Logger
     /// The hashes of uploads whose completion had to read them, in case it is repeated.
     let uploadHashes: TTLCache<[UInt8], UploadParts.Hashes>
@@ -54,6 +56,7 @@ package final class DriveAccess: Sendable {
             lifetime: .seconds(3_600), maxEntries: 64)
         self.broadcasts = TTLCache(lifetime: Self.broadcastLifetime, maxEntries: 1)
         self.watchers = DriveWatchers(objects)
+        (self.scanner, self.rewindPreviews) = (ScannerCondition(), RewindPreviews())
         self.logger = logger
         self.shared = nil
     }
@@ -70,6 +73,7 @@ package final class DriveAccess: Sendable {
         self.uploadHashes = drives.uploadHashes
         self.broadcasts = drives.broadcasts
         self.watchers = drives.watchers
+        (self.scanner, self.rewindPreviews) = (drives.scanner, drives.rewindPreviews)
         self.logger = drives.logger
         self.shared = drives.asSystem
     }
@@ -155,16 +159,20 @@ package final class DriveAccess: Sendable {
     /// Looks up a file or folder that the subject can see. It may be in the trash.
     ///
     /// - Parameter withBytes: Whether to include the manifest, which is needed to read the content.
+    ///   The lookup may then wait for a virus scan. See `VerdictWait`.
     /// - Throws: With `withBytes`, `Denial.quarantined` if virus scanning withholds the content.
     package func find(
         _ path: ItemPath, version: VersionID? = nil, in drive: BucketName,
         for subject: some SubjectConvertible,
         withBytes: Bool = false, deadline: Instant
     ) async throws -> FoundItem {
-        let found = try await self.query(
-            ItemQuery(path, version: version, in: drive, for: subject, withManifest: withBytes),
-            deadline: deadline)
-        if withBytes { try found.scan?.requireReadable() }
+        guard withBytes else {
+            return try await self.query(
+                ItemQuery(path, version: version, in: drive, for: subject), deadline: deadline)
+        }
+        let found = try await VerdictWait(in: drive, for: subject.subject, self, by: deadline)
+            .find(path, version: version)
+        try found.scan?.requireReadable()
         return found
     }
 

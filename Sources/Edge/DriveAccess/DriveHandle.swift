@@ -32,6 +32,10 @@ package struct DriveHandle {
         try await self.query(ItemQuery(path, in: self.name, for: self.subject, withManifest: true))
     }
 
+    package var verdicts: VerdictWait {
+        VerdictWait(in: self.name, for: self.subject, self.access, by: self.deadline())
+    }
+
     /// Returns the user's resumable uploads.
     package func uploads() async throws -> [FileUpload] {
         try await self.all(FileUploadsQuery(of: self.subject.user, in: self.name))

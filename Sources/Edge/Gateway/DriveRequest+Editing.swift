@@ -27,7 +27,12 @@ extension DriveRequest {
     private func openText(at path: ItemPath, in name: BucketName, mayDropState: Bool) async throws
         -> OpenedTextDocument
     {
-        let edited = try await self.findEdited(at: path, in: name)
+        var edited = try await self.findEdited(at: path, in: name)
+        // What was typed in the editor has a state, and reaches the other editors unscanned anyway.
+        if edited.state == nil, edited.file.scan == ScanStatus(.pending, mayRead: true) {
+            _ = try await self.drive(name).find(path, withBytes: true)
+            edited = try await self.findEdited(at: path, in: name)
+        }
         try edited.file.scan?.requireReadable()
         let (drive, exchange) = (try self.drive(name), self.exchange)
         guard let object = edited.file.object else { throw DriveRefusal.wrongKind }

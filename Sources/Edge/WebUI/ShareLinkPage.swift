@@ -1,3 +1,4 @@
+import Catalog
 import Formats
 import Gateway
 import Primitives
@@ -195,8 +196,15 @@ struct ShareLinkPage {
             """)
     }
 
-    func received(_ names: [String], at url: String) -> [UInt8] {
-        let list = names.map { "<li>\(Self.icon("check"))<span>\(Self.visible($0))</span></li>" }
+    func received(_ names: [String], blockedBy verdicts: [ScanVerdict?], at url: String) -> [UInt8]
+    {
+        let list = zip(names, verdicts).map { name, verdict -> String in
+            let reason = verdict.map {
+                "<small class=\"blocked\">\(Self.escape($0.explanationForSender))</small>"
+            }
+            let icon = Self.icon(verdict == nil ? "check" : "warning")
+            return "<li>\(icon)<span>\(Self.visible(name))</span>\(reason ?? "")</li>"
+        }
         let text = names.isEmpty ? "No files were selected." : "Finished uploading:"
         return self.page(
             """

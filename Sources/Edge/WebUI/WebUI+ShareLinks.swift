@@ -106,7 +106,7 @@ extension WebUI {
         let found: FoundItem
         do {
             let path = ItemPath(from: link.item.number, names)
-            found = try await opened.drive.findEvenIfWithheld(path)
+            found = try await opened.drive.verdicts.find(path)
         } catch is DriveRefusal {
             guard let path = request.pathWithoutPunctuation else { throw Self.fileNotFound }
             await Self.redirect(to: path, exchange)

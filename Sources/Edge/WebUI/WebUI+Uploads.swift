@@ -38,7 +38,7 @@ extension WebUI {
         guard let files = FormFiles(exchange) else {
             throw Refusal(.invalidRequest, "Upload files as multipart/form-data")
         }
-        var names: [String] = []
+        var (names, stored) = ([String](), [Item]())
         while let partName = try await Self.nextName(in: files) {
             // The fields come before the first file, and describe only that one.
             let fields = names.isEmpty ? files.fields : [:]
@@ -56,11 +56,13 @@ extension WebUI {
                 upload.details.sender = Self.sender(named: files.fields["sender"])
             }
             do {
-                _ = try await opened.store(files, upload)
+                stored.append(try await opened.store(files, upload).item)
             } catch { throw Self.refusalForVisitor(error) }
             names.append(name)
         }
-        await Self.respond(self.uploadPage(of: opened).received(names, at: root), exchange)
+        let verdicts = try await opened.drive.verdicts.blockingVerdicts(onSent: stored)
+        let page = await self.uploadPage(of: opened)
+        await Self.respond(page.received(names, blockedBy: verdicts, at: root), exchange)
     }
 
     private static func nextName(in files: FormFiles) async throws -> String? {
@@ -164,7 +166,12 @@ extension WebUI {
                 on: exchange.loop, deadline: exchange.deadline)
         } catch { throw Self.refusalForVisitor(error) }
         guard let stored else { throw Self.noSuchUpload }
-        return ["complete": .bool(stored.file != nil)]
+        guard let file = stored.file?.item else { return ["complete": false] }
+        guard let verdict = try await opened.drive.verdicts.blockingVerdicts(onSent: [file])[0]
+        else {
+            return ["complete": true]
+        }
+        return ["complete": true, "blocked": .text(verdict.explanationForSender)]
     }
 
     private static let noSuchUpload = Refusal(.noSuchKey, "This upload has expired. Try again")
@@ -217,5 +224,13 @@ extension WebUI {
                 .locked, code: "locked", "The file or its folder is locked. Try again later")
         case .some: return Self.linkNotFound
         }
+    }
+}
+
+extension ScanVerdict {
+    /// Tells a sender why their file has arrived, but can't be opened.
+    var explanationForSender: String {
+        self == .pending
+            ? "It can be opened once it has passed a virus scan." : self.explanation + "."
     }
 }

@@ -15,7 +15,7 @@ import Testing
 
 extension APIClient {
     /// The number of queries that the client's edge has sent.
-    fileprivate var edgeQueries: Int {
+    var edgeQueries: Int {
         get throws {
             let prefix = "holdfast_cluster_queries_total "
             let lines = try self.testbed.node(self.edge).registry.exposition

@@ -2,6 +2,7 @@
 
 import io
 import os
+import subprocess
 import tarfile
 import zipfile
 
@@ -90,6 +91,69 @@ def test_a_user_is_stopped_by_a_finding_and_a_stranger_by_any_doubt(user, name):
         expected = {"verdict": verdict, "readable": readable, "signature": signature, "reason": reason}
         assert verdict_of(user, f"docs/{file}") == expected
         user.send("GET", f"content/{user.name}/docs/{file}", status=200 if readable else 403)
+
+
+def python_zip(content, method=zipfile.ZIP_DEFLATED, is_zip64=True):
+    archive = io.BytesIO()
+    with zipfile.ZipFile(archive, "w", method) as writer:
+        for name, data in [("first", b"harmless"), ("member", content)]:
+            with writer.open(name, "w", force_zip64=is_zip64) as member:
+                member.write(data)
+    return archive.getvalue()
+
+
+def own_zip(content, user, _):
+    """Holdfast's archive of a folder. Its member is a zip file too, since clamd sees through stored bytes."""
+    # The content would be quarantined, so it takes a placeholder's place. clamd checks no CRC.
+    inner = zipped(content)
+    folder = put(user, f"own-{len(content)}/member", b"?" * len(inner))["parent_id"]
+    return user.send("GET", f"archive/{folder}").replace(b"?" * len(inner), inner)
+
+
+def written_by(command):
+    def write(content, _, directory):
+        (directory / "member").write_bytes(content)
+        (directory / "out.zip").unlink(missing_ok=True)
+        subprocess.run(command, shell=True, check=True, cwd=directory)
+        return (directory / "out.zip").read_bytes()
+
+    return write
+
+
+WRITERS = {
+    "holdfast": own_zip,
+    "python-zip64": lambda content, *_: python_zip(content),
+    "python-bzip2": lambda content, *_: python_zip(content, zipfile.ZIP_BZIP2),
+    "zip": written_by("zip -q out.zip member"),
+    "zip-zip64": written_by("zip -q -fz out.zip member"),
+    "zip-from-a-pipe": written_by("cat member | zip -q out.zip -"),
+    "zip-to-a-pipe": written_by("cat member | zip -q - - | cat > out.zip"),
+}
+
+
+@pytest.mark.parametrize("writer", WRITERS)
+def test_the_members_of_every_writers_zip_are_scanned(user, writer, tmp_path):
+    for verdict, content in [("clean", b"nothing to find" * 9), ("infected", MARKER * 9)]:
+        put(user, verdict, WRITERS[writer](content, user, tmp_path))
+        assert verdict_of(user, verdict)["verdict"] == verdict
+
+
+def test_a_member_that_clamd_skips_is_never_clean(user):
+    short = bytearray(zipped(MARKER * 9))
+    short[18] = 3  # The stored size in the local header, which unzip ignores.
+    for name, content in [("lzma", python_zip(MARKER * 9, zipfile.ZIP_LZMA, is_zip64=False)), ("short", bytes(short))]:
+        put(user, name, content)
+        assert verdict_of(user, name)["reason"] == "malformed_archive"
+
+
+def test_a_recipient_never_reads_new_content_before_its_verdict(cluster, user):
+    other, link = cluster.add_user(), link_to_docs(user)
+    file = put(user, "docs/new", "harmless")
+    user.send("POST", f"files/{file['parent_id']}/grants", {"username": other.name, "role": "viewer"}, status=201)
+    for client, target in [(other, f"content/{file['id']}"), (Client(cluster), f"{link}/new?download")]:
+        for content, status in [(MARKER, 403), (b"nothing to find", 200)]:
+            user.send("PUT", f"content/{file['id']}", os.urandom(100_000) + content)
+            assert status_of(client, target) == status
 
 
 def test_no_protocol_reads_a_finding_until_it_is_released(cluster, user, admin):

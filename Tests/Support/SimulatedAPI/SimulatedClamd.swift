@@ -16,6 +16,8 @@ package final class SimulatedClamd: Sendable {
         /// Whether a zip's large member is skipped silently, even with alerts.
         package var truncatesMembers = false
         package var isHung = false
+        /// How long a scan takes, except that of a zip file, such as a probe.
+        package var delay = Duration.zero
     }
 
     package static let maxStreamBytes = 3 << 20
@@ -70,6 +72,10 @@ package final class SimulatedClamd: Sendable {
             if count == 0 { break }
             content += try await read(count)
         }
+        let delay = self.behavior.withLock { $0.delay }
+        if delay > .zero, !content.starts(with: "PK".utf8) {
+            try await stream.loop.sleep(for: delay)
+        }
         guard let answer = self.answer(to: content) else {
             return try await stream.readable(by: deadline)
         }
@@ -90,6 +96,12 @@ package final class SimulatedClamd: Sendable {
             }
             let alert = isEncrypted ? "Encrypted.Zip" : "Limits.Exceeded.MaxScanSize"
             return "stream: Heuristics.\(alert) FOUND"
+        }
+        // It unpacks no zip file that has a ZIP64 value, whose classic field has all bits set.
+        if content.starts(with: [0x50, 0x4b, 3, 4]),
+            content.firstRange(of: [0xff, 0xff, 0xff, 0xff]) != nil
+        {
+            return "stream: OK"
         }
         let text = String(repairing: content)
         self.scanned.withLock { $0.append(String(text.prefix(20))) }

@@ -21,7 +21,7 @@ public struct ZipLayout: Sendable {
 
     /// The layout version. Increment it whenever the same files yield different bytes, so that no
     /// download resumes across the change.
-    public static let version = 2
+    public static let version = 3
 
     public private(set) var files: [File] = []
     private var end: UInt64 = 0

@@ -9,15 +9,7 @@ import Telemetry
 /// Sends the content that is due to clamd, and knows whether clamd works. See
 /// ops/design/scanning.md.
 package final class VirusScanner: Sendable {
-    /// What the probes have shown.
-    private struct Condition {
-        let address: String
-        let checked: Instant
-        /// Why clamd can't be used at all.
-        var failure: String?
-        /// When clamd last reported everything that it skips, or `nil` if it doesn't.
-        var alertsChecked: Instant?
-    }
+    private typealias Condition = ScannerCondition.Probe
 
     /// Longer than Debian's `MaxScanTime`, after which clamd answers by itself.
     private static let scanTimeout: Duration = .seconds(180)
@@ -29,7 +21,6 @@ package final class VirusScanner: Sendable {
     private static let maxBytes = UInt64(Int32.max)
 
     private let drives: DriveAccess
-    private let condition = Mutex<Condition?>(nil)
     private let isChecking = Atomic(false)
     private let scans: Counter
     private let findings: Counter
@@ -47,16 +38,18 @@ package final class VirusScanner: Sendable {
 
     /// What the operator must fix, if anything.
     package var problem: String? {
-        guard let known = self.condition.withLock({ $0 }) else { return nil }
+        guard let known = self.drives.scanner.last.withLock({ $0 }) else { return nil }
         if let failure = known.failure { return "can't use clamd at \(known.address): \(failure)" }
         guard known.alertsChecked == nil else { return nil }
         return "can't trust clamd: it needs AlertEncrypted, AlertExceedsMax, "
             + "and a MaxFileSize of at least MaxScanSize"
     }
 
-    /// Updates `problem` while there is no work. It does nothing until this edge has had some.
+    /// Updates `problem` while there is no work. It does nothing until this edge has had some,
+    /// or a request has waited for a verdict.
     package func refresh(on loop: any EventLoop) async {
-        guard self.condition.withLock({ $0 != nil }) else { return }
+        let isWanted = self.drives.scanner.isWanted.exchange(false, ordering: .relaxed)
+        guard isWanted || self.drives.scanner.last.withLock({ $0 != nil }) else { return }
         do { _ = try await self.check(on: loop) } catch {
             // The configuration is unavailable, which other health checks report.
         }
@@ -116,17 +109,25 @@ package final class VirusScanner: Sendable {
         let reply = try await clamd.scan(timeout: Self.scanTimeout) { try await reader.next() }
         let verdict = try Clamd.verdict(of: reply)
         guard verdict == .clean else { return verdict }
-        // clamd says OK without scanning a member that a zip's central directory doesn't list, as
-        // in two joined zips. No option makes it report that.
-        let isPartial = try await ZipAudit.hasUnlistedMember(sizeBytes: Int(object.head.size)) {
+        // clamd says OK without scanning some members of a zip file, and no option makes it report
+        // that.
+        let audit = try await ZipAudit.result(sizeBytes: Int(object.head.size)) {
             try await reader.collect(UInt64($0.lowerBound)..<UInt64($0.upperBound))
         }
-        return isPartial ? .notScanned(.malformedArchive) : .clean
+        switch audit {
+        case .verdict(let verdict): return verdict
+        case .zip64(var classic):
+            reader.restrict(to: 0..<UInt64(classic.sizeBytes))
+            let reply = try await clamd.scan(timeout: Self.scanTimeout) {
+                try await reader.next().map { classic.convert($0) }
+            }
+            return try Clamd.verdict(of: reply)
+        }
     }
 
     /// Returns the scanner's recent condition, or `nil` if scanning is off or it isn't known yet.
     private func check(on loop: any EventLoop) async throws -> Condition? {
-        let known = self.condition.withLock { $0 }
+        let known = self.drives.scanner.last.withLock { $0 }
         if let known, loop.now < known.checked + Self.conditionLifetime { return known }
         guard !self.isChecking.exchange(true, ordering: .acquiring) else {
             return known?.alertsChecked == nil ? nil : known
@@ -135,7 +136,7 @@ package final class VirusScanner: Sendable {
         let cluster = self.drives.objects.metadata.cluster
         guard let address = try await cluster.driveRules(deadline: self.drives.stepDeadline).clamd
         else {
-            self.condition.withLock { $0 = nil }
+            self.drives.scanner.last.withLock { $0 = nil }
             return nil
         }
         let alertsChecked = known?.address == address ? known?.alertsChecked : nil
@@ -170,7 +171,7 @@ package final class VirusScanner: Sendable {
         }
         let found = Condition(
             address: address, checked: loop.now, failure: failure, alertsChecked: confirmed)
-        self.condition.withLock { $0 = found }
+        self.drives.scanner.last.withLock { $0 = found }
         return found
     }
 }

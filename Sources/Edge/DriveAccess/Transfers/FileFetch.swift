@@ -113,8 +113,10 @@ package final class FileFetch {
         let wanted = self.waiting.prefix(ContentsQuery.maxFiles)
         var contents = [FoundContent?](repeating: nil, count: wanted.count)
         do {
-            let query = ContentsQuery(wanted.map(\.version), in: self.drive, for: subject)
-            contents = try await self.drives.query(query, deadline: deadline).files
+            contents = try await VerdictWait(
+                in: self.drive, for: subject, self.drives, by: deadline
+            )
+            .contents(of: wanted.map(\.version))
         } catch DriveRefusal.noSuchDrive {
             // A missing drive must look like one in which the subject can read nothing.
         }

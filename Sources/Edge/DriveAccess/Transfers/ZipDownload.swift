@@ -17,7 +17,7 @@ import Wire
     /// Roughly what an entry takes besides its path and manifest, also in the central directory.
     private static let entryBytes = 448
     private static let firstListingBytes = 64 << 10
-    /// How often the listing starts again because a folder disappeared during it.
+    /// How often the listing starts again because a folder disappeared, or an item moved.
     private static let maxRestarts = 3
 
     private let layout: ZipLayout
@@ -87,12 +87,17 @@ import Wire
         for subject: Subject, _ drives: DriveAccess, _ memory: RequestMemory, on loop: any EventLoop
     ) async throws -> ZipDownload? {
         var (restarts, sizeBytes) = (0, SmallFiles.archiveBytes + Self.firstListingBytes)
+        var top = folder.item
         while true {
             try await memory.reserve(sizeBytes, for: .buffers)
             do {
-                return try await Self.list(folder, only, name, drive, subject, drives, memory, loop)
+                return try await Self.list(
+                    top, only, name, drive, subject, drives, memory, loop,
+                    isLastTry: restarts == Self.maxRestarts)
             } catch DriveRefusal.noSuchItem where restarts < Self.maxRestarts {
                 restarts += 1
+                top = try await drives.drive(drive, for: subject).find(ItemPath(from: top.number))
+                    .item
             } catch let error as ListingMemoryError {
                 // Waiting for more memory while holding some could deadlock with other requests. So
                 // release it all, wait for a larger amount, and list again.
@@ -103,8 +108,9 @@ import Wire
     }
 
     private static func list(
-        _ folder: LocatedItem, _ only: Set<ItemNumber>?, _ name: String, _ drive: BucketName,
-        _ subject: Subject, _ drives: DriveAccess, _ memory: RequestMemory, _ loop: any EventLoop
+        _ top: Item, _ only: Set<ItemNumber>?, _ name: String, _ drive: BucketName,
+        _ subject: Subject, _ drives: DriveAccess, _ memory: RequestMemory, _ loop: any EventLoop,
+        isLastTry: Bool
     ) async throws -> ZipDownload? {
         var layout = ZipLayout()
         var sources: [Source] = []
@@ -112,15 +118,15 @@ import Wire
         var notesChecksum: UInt32 = 0
         var neededBytes = SmallFiles.archiveBytes
         let permission = ArchivePermission(in: drive, for: subject, drives)
-        let files = SmallFiles(of: folder.item, in: drive, for: subject, drives, on: loop)
-        let subject = LiveSubject(subject, drives)
+        let files = SmallFiles(of: top, in: drive, for: subject, drives, on: loop)
         var walk = DriveWalk(
-            folder.item.number, with: folder.item, named: name, in: drive, for: subject, drives)
-        var missing = only
-        while missing?.isEmpty != true {
-            var entries = try await walk.next(deadline: drives.stepDeadline)
-            if entries.isEmpty { break }
-            if only != nil { entries = entries.filter { missing?.remove($0.item.number) != nil } }
+            top.number, with: top, only: only, named: name, in: drive,
+            for: LiveSubject(subject, drives), drives)
+        while true {
+            let entries = try await walk.next(deadline: drives.stepDeadline)
+            guard let first = entries.first else { break }
+            // A new listing has a moved file only once. The last one may have it at both paths.
+            guard isLastTry || !first.hasMoved else { throw DriveRefusal.noSuchItem }
             neededBytes += entries.reduce(0) { $0 + Self.memoryBytes(of: $1) }
             guard sources.count + entries.count <= Self.maxFiles,
                 neededBytes <= memory.maxBytes(for: .buffers)

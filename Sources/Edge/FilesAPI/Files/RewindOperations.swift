@@ -35,29 +35,32 @@ enum RewindOperations {
     static func preview(_ request: FilesRequest) async throws -> RewindDocument {
         let limit = try request.number("limit", in: 1...CatalogLimits.listPage, default: 100)
         let start = try request.number("cursor", in: 0...Int(Int32.max), default: 0)
-        let preview = try await self.preview(to: request.parameter("to"), request)
-        let (plan, drive) = (preview.plan, try request.file.drive)
-        let top = FileDocument.path(ofFolder: preview.folder, in: drive)
+        let (time, wanted) = (try self.time(request.parameter("to")), start..<start + limit)
+        let (folder, drive) = (try request.file.start, try request.file.drive)
+        let plan = try await RewindPreviews.lines(
+            wanted, of: folder.number, to: time, in: try request.drive(drive)
+        ) { try await self.preview(to: time, request) }
+        let top = FileDocument.path(ofFolder: plan.folder, in: drive)
         func text(_ path: [ItemName]?) -> String? {
             path.map { ([top] + $0.map(\.description)).joined(separator: "/") }
         }
-        let page = plan.changes.dropFirst(start).prefix(limit).map {
+        let page = (plan.page(wanted) ?? []).map {
             RewindDocument.Change(
-                action: self.name(of: $0.kind), id: FileDocument.id($0.item, in: drive),
-                path: text(plan.path(of: $0.item)), pastPath: text(plan.pastPath(of: $0.item)))
+                action: self.name(of: $0.change.kind),
+                id: FileDocument.id($0.change.item, in: drive),
+                path: text($0.path), pastPath: text($0.past))
         }
-        let counts = RewindPlan.Change.Kind.allCases.map { kind in
-            (self.name(of: kind), plan.changes.count { $0.kind == kind })
+        let counts = RewindPlan.Change.Kind.allCases.map {
+            (self.name(of: $0), plan.counts[$0] ?? 0)
         }
         return RewindDocument(
-            counts: NamedValues(counts), mayEvictHistory: plan.mayEvictHistory,
-            total: plan.changes.count, changes: page,
-            nextCursor: start + limit < plan.changes.count ? "\(start + limit)" : nil)
+            counts: NamedValues(counts), mayEvictHistory: plan.mayEvictHistory, total: plan.total,
+            changes: page, nextCursor: start + limit < plan.total ? "\(start + limit)" : nil)
     }
 
     static func start(_ request: FilesRequest, _ body: Requests.Rewind) async throws -> JobDocument
     {
-        let preview = try await self.preview(to: body.to, request)
+        let preview = try await self.preview(to: self.time(body.to), request)
         let (jobs, drive) = (try JobOperations.jobs(request), try request.file.drive)
         let job = try await jobs.start(preview, in: drive)
         return JobOperations.document(started: job, request)
@@ -67,16 +70,20 @@ enum RewindOperations {
         try FolderRewind(request.file.start, request.drives, for: request.subject)
     }
 
-    private static func preview(
-        to text: String?, _ request: FilesRequest
-    ) async throws -> FolderRewind.Preview {
+    private static func time(_ text: String?) throws -> Timestamp {
         guard let nanoseconds = text.flatMap({ ISOTime.nanoseconds(of: $0) }) else {
             throw Refusal.invalid("to", "to must be a time such as 2026-11-20T09:00:00Z")
         }
+        return Timestamp(milliseconds: nanoseconds / 1_000_000)
+    }
+
+    private static func preview(
+        to time: Timestamp, _ request: FilesRequest
+    ) async throws -> FolderRewind.Preview {
         let (file, rewind) = (try request.file, try self.rewind(request))
         try await request.exchange.memory.reserve(self.planBytes, for: .buffers)
         return try await request.perform(as: .editor, on: file) {
-            try await rewind.preview(to: Timestamp(milliseconds: nanoseconds / 1_000_000))
+            try await rewind.preview(to: time)
         }
     }
 

@@ -115,9 +115,24 @@ extension ScanVerdict {
     package var explanation: String {
         switch self {
         case .infected: "This file is in quarantine because the virus scanner found malware in it"
-        case .notScanned:
-            "This file couldn't be scanned for viruses, so an administrator must release it"
+        case .notScanned(let reason):
+            "This file couldn't be scanned for viruses, so it is blocked until an administrator "
+                + "releases it. \(reason.advice)"
         case .pending, .clean, .released: "This file is waiting for its virus scan. Try again later"
+        }
+    }
+}
+
+extension UnscannedReason {
+    /// The cause, and what would avoid it, without a final period.
+    fileprivate var advice: String {
+        switch self {
+        case .tooLarge: "It is too large, or holds too many files. Smaller ones can be scanned"
+        case .encrypted: "It is protected by a password. A copy without one can be scanned"
+        case .malformedArchive:
+            "It is a damaged or unusual zip file. Its files can be scanned unzipped"
+        case .scannerFailed: "The scanner failed on it"
+        case .alertsOff: "The scanner isn't set up correctly"
         }
     }
 }

@@ -21,6 +21,6 @@ export function isBlocked(file) {
 export function scanBadge(scan) {
     if (!scan || scan.readable) return null;
     const title = scan.verdict === "pending" ? "You can open it once it has been scanned."
-        : `${scan.signature ? `The scanner found ${scan.signature}. ` : ""}An administrator can release it.`;
+        : `${scan.signature ? `The scanner found ${scan.signature}. ` : "Open it to see why. "}An administrator can release it.`;
     return element("small", {class: `lock scan ${scan.verdict}`, title}, labels[scan.verdict]);
 }

@@ -20,7 +20,7 @@ export class FileRequestForm {
     #progress = element("div", {class: "progress", hidden: true}, this.#bar, this.#detail);
     #status = element("p", {role: "status"});
     #problem = element("p", {class: "problem", role: "alert"});
-    /** Each has `file`, `state` (waiting, sending, done or failed), `sentBytes`, `problem` and `row`. */
+    /** Each has `file`, `state` (waiting, sending, done or failed), `sentBytes`, `problem`, `whyBlocked` and `row`. */
     #uploads = [];
     #speed = new SpeedMeter();
     #isSending = false;
@@ -108,7 +108,7 @@ export class FileRequestForm {
             return refusedStatus;
         }
         try {
-            await uploadThroughLink(this.#form.action, upload.file, this.#form.elements.sender?.value ?? null,
+            upload.whyBlocked = await uploadThroughLink(this.#form.action, upload.file, this.#form.elements.sender?.value ?? null,
                 (sentBytes, newBytes) => {
                     this.#speed.add(newBytes, newBytes);
                     upload.sentBytes = sentBytes;
@@ -127,8 +127,10 @@ export class FileRequestForm {
         const uploaded = this.#uploads.filter(({state}) => state === "done").length;
         const failed = this.#uploads.find(({state}) => state === "failed");
         const part = uploaded < this.#uploads.length ? `${uploaded} of ` : "";
+        const blocked = this.#uploads.filter(({whyBlocked}) => whyBlocked).length;
+        const but = blocked > 0 ? `, but ${blocked} can’t be opened yet` : "";
         this.#status.textContent = uploaded === 0 ? ""
-            : `Uploaded ${part}${format.count(this.#uploads.length, "file")}.`;
+            : `Uploaded ${part}${format.count(this.#uploads.length, "file")}${but}.`;
         this.#problem.textContent = failed ? `Couldn’t upload “${failed.file.name}”. ${failed.problem}` : "";
         this.#show();
         // A disabled button loses the focus.
@@ -147,14 +149,15 @@ export class FileRequestForm {
     }
 
     #showRow(upload) {
-        const {file, state, row} = upload;
+        const {file, state, row, whyBlocked} = upload;
         if (row.dataset.state === state) return;
         row.dataset.state = state;
         const kind = iconOf({kind: "file", name: file.name, mime_type: file.type});
         const canRemove = state === "waiting" || state === "failed";
-        row.replaceChildren(icon({done: "check", failed: "warning"}[state] ?? kind),
+        row.replaceChildren(icon({done: whyBlocked ? "warning" : "check", failed: "warning"}[state] ?? kind),
             element("span", {class: "name"}, file.name),
             element("span", {class: "detail"}, state === "failed" ? "Failed" : format.size(file.size)),
+            ...whyBlocked ? [element("small", {class: "blocked"}, whyBlocked)] : [],
             ...canRemove ? [iconButton("close", `Remove ${file.name}`, () => this.#remove(upload))] : []);
     }
 

@@ -12,6 +12,7 @@ const tooManyUploadsStatus = 409;
 /**
  * @param sender the sender's name, or null if the link isn't a file request
  * @param onProgress called with the bytes that the server has or is receiving, and with those of them that are new
+ * @returns {Promise<string>} why virus scanning blocks the file, or an empty string
  */
 export async function uploadThroughLink(url, file, sender, onProgress) {
     if (sender !== null && file.size > minResumableBytes) {
@@ -31,7 +32,9 @@ export async function uploadThroughLink(url, file, sender, onProgress) {
     // The body includes the multipart framing.
     const onSent = bytes => onProgress(Math.min(sentBytes += bytes, file.size), bytes);
     // After any other failure, the file may have been stored.
-    await retrying(() => request("POST", url, {}, body, onSent).finally(() => { sentBytes = 0; }), [429]);
+    const page = await retrying(() => request("POST", url, {}, body, onSent).finally(() => { sentBytes = 0; }), [429]);
+    // ShareLinkPage.swift writes the reason without markup or entities.
+    return /<small class="blocked">([^<]*)/.exec(page)?.[1] ?? "";
 }
 
 async function sendParts(url, file, sender, onProgress) {
@@ -42,14 +45,16 @@ async function sendParts(url, file, sender, onProgress) {
     const part = number => file.slice((number - 1) * partBytes, number * partBytes);
     let sentBytes = missing.reduce((bytes, number) => bytes - part(number).size, file.size);
     let isComplete = false;
+    let whyBlocked = "";
     const send = async number => {
         let attemptBytes = 0;
         try {
-            const {complete} = await put(`${url}?upload=${id}&chunk=${number}`, part(number), bytes => {
+            const {complete, blocked = ""} = await put(`${url}?upload=${id}&chunk=${number}`, part(number), bytes => {
                 attemptBytes += bytes;
                 onProgress(sentBytes += bytes, bytes);
             });
             isComplete ||= complete;
+            whyBlocked ||= blocked;
         } catch (error) {
             onProgress(sentBytes -= attemptBytes, 0);
             throw error;
@@ -66,6 +71,7 @@ async function sendParts(url, file, sender, onProgress) {
     }));
     const [reason] = outcomes.flatMap(outcome => outcome.status === "rejected" ? [outcome.reason] : []);
     if (!isComplete) throw reason ?? {status: 0, message: "Part of it is missing."};
+    return whyBlocked;
 }
 
 let key = null;
