@@ -44,8 +44,15 @@ struct RemoteFeed {
         -> Self
     {
         let (position, client, path) = (engine.position, setup.client, setup.options.remotePath)
-        let user: String
-        do { user = try await client.drives?.names().first ?? "" } catch { throw .remote(error) }
+        var user: String
+        do {
+            user = try await client.drives?.username() ?? ""
+            // Up to 0.3.0, the state has the first drive that the session could list, which is a
+            // team's if it was limited to that.
+            if ![user, ""].contains(position.user) {
+                user = try await client.drives?.names().first ?? user
+            }
+        } catch { throw .remote(error) }
         guard position.user.isEmpty || position.user == user else {
             throw .otherUser(position.user)
         }
@@ -54,7 +61,9 @@ struct RemoteFeed {
             restoreGeneration: position.restoreGeneration)
         if position.number == 0 {
             do {
-                folder = try await RemoteFolder.open(path, createsMissing: true, client: client)
+                let id = setup.options.remoteID
+                folder = try await RemoteFolder.open(
+                    id ?? path, createsMissing: id == nil, client: client)
             } catch { throw .remote(error) }
         }
         folder.pageItems = setup.options.pageItems ?? folder.pageItems

@@ -8,6 +8,8 @@ import Primitives
     package var folder: String
     /// The remote folder: `DRIVE[/PATH]`, `ID[/PATH]`, or a shared folder's name.
     package var remotePath: String
+    /// Its ID, if the session is limited to it, and so may be unable to follow `remotePath`.
+    package var remoteID: String?
     /// The relative paths that stay only on the server (selective sync).
     package var excludedPaths: [String] = []
     /// The machine's name, which labels its conflict copies.

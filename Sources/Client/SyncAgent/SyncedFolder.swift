@@ -31,6 +31,11 @@ import Primitives
     /// The directory in which the agent keeps its state. Without it, the folder isn't mounted.
     package var statePath: String { self.path + "/.holdfast" }
 
+    /// Returns whether an agent has run in the folder. Blocks.
+    package func hasState(_ files: any FileSystem) throws(FileError) -> Bool {
+        try files.status("\(self.path)/\(StatePath.store)") != nil
+    }
+
     /// Deletes the agent's state, except for the trash and the former rules if they protect any
     /// files. Returns whether the trash does. Blocks.
     package func removeState(_ files: any FileSystem) throws(FileError) -> Bool {

@@ -20,6 +20,10 @@ package struct ClusterView: Sendable {
     /// Names the groups that this edge can't reach, for the end of a message. It may be empty.
     package var outageNote: String { self.client.outageNote }
 
+    package func hasReached(_ version: ClusterVersion, by deadline: Instant) async throws -> Bool {
+        try await self.client.hasReached(version, by: deadline)
+    }
+
     package func shareLinks(
         _ query: ClusterShareLinksQuery, deadline: Instant
     ) async throws -> Page<NamedShareLink, KeySuffix> {

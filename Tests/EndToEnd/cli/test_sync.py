@@ -1,6 +1,7 @@
 """`holdfast sync`, with real agents on real folders."""
 
 import filecmp
+import json
 import os
 import pty
 import re
@@ -97,6 +98,45 @@ def test_a_folder_has_its_own_session_for_files_only(ada, new_device):
     ada.run("sync", "copy", laptop.remote, "--once", HOLDFAST_TOKEN=laptop.sync_api.token)
     laptop.run("sync", "remove", "folder")
     assert len(ada.api.send("GET", "sessions")["sessions"]) == 1
+
+
+def test_a_folders_session_reaches_only_what_it_syncs(ada, new_device):
+    def scope():
+        [own] = [item for item in ada.api.send("GET", "sessions")["sessions"] if item["label"].startswith("sync")]
+        return own["scope"]
+
+    laptop = new_device(ada)
+    ada.put(f"{ada}/private", "secret")
+    laptop.sync()
+    folder, private = (ada.api.send("GET", f"files?path={path}")["id"] for path in (laptop.remote, f"{ada}/private"))
+    assert scope() == {"role": "editor", "folder": folder}
+    laptop.sync_api.send("GET", f"files/{private}", status=404)
+    laptop.sync_api.send("POST", f"files/{folder}/links", {}, status=403)
+    assert "web app" in laptop.attempt("trash", "empty", "--yes", HOLDFAST_TOKEN=laptop.sync_api.token).stderr
+
+    # The session follows a renamed folder, also when it is replaced.
+    ada.api.send("PATCH", f"files/{folder}", {"name": "renamed"})
+    for setting, reach in ("on", None), ("off", folder):
+        laptop.run("sync", "set", "--shares", setting)
+        assert (scope()["role"], scope().get("folder")) == ("editor", reach)
+        laptop.save({setting: setting})
+        laptop.sync()
+        assert ada.run("cat", f"{ada}/renamed/{setting}") == setting
+
+
+def test_a_session_of_an_earlier_release_works_until_a_login_narrows_it(ada, new_device):
+    laptop = new_device(ada)
+    laptop.sync()
+    token = ada.api.send("POST", "me/file-sessions", {"label": "earlier"}, status=201)["token"]
+    laptop.sync_session.write_text(json.dumps({"user": ada.name, "token": token}))
+    for name in "before", "after":
+        laptop.save({name: name})
+        laptop.sync()
+        assert ada.run("cat", f"{laptop.remote}/{name}") == name
+        laptop.login(ada.cluster.url())
+    assert "earlier" not in [item["label"] for item in ada.api.send("GET", "sessions")["sessions"]]
+    folder = ada.api.send("GET", f"files?path={laptop.remote}")["id"]
+    laptop.sync_api.send("POST", f"files/{folder}/links", {}, status=403)
 
 
 def test_the_local_trash_is_private_and_can_be_listed_restored_and_emptied(laptop):

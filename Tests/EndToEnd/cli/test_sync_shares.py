@@ -55,6 +55,16 @@ def test_a_file_moves_from_a_share_to_a_new_team_drive(new_shell, ada, bob, note
     assert problems(laptop) == {f"{team} (team)": "share-ended"}
 
 
+def test_a_share_that_is_synced_alone_is_removed_when_it_is_revoked(ada, bob, notes, new_device):
+    ada.run("share", notes, "--with", bob, "--role", "editor")
+    bob.api.send("PATCH", f"shares/with-me/{bob.find('notes/').rstrip('/')}", {"state": "accepted"}, status=204)
+    laptop = new_device(bob, f"notes ({ada})").start()
+    assert laptop.files == {"plan": "first"}
+    laptop.sync_api.send("GET", f"files?path={bob}", status=404)
+    ada.run("unshare", notes, bob)
+    laptop.wait_for_files({}, 60)
+
+
 def test_a_share_that_is_not_synced_says_why(ada, laptop):
     share = laptop / f"notes ({ada})"
     assert "wasn't excluded" in laptop.stderr(0, "sync", "set", "--include", "notes")

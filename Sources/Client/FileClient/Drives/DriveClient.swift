@@ -94,8 +94,11 @@ package struct DriveClient: Sendable {
     }
 
     /// Creates a session for files only. Returns its token, or `nil` if the caller has a scope.
-    package func createFileSession(label: String) async throws(FileClientError) -> String? {
-        let call = API.createFileSession(body: .init(label: label), about: "creating a session")
+    package func createFileSession(
+        label: String, scope: Requests.Scope?
+    ) async throws(FileClientError) -> String? {
+        let call = API.createFileSession(
+            body: .init(label: label, scope: scope), about: "creating a session")
         do throws(FileClientError) {
             return try await self.fetch(call).token
         } catch .refused(let refusal, _) where refusal.code == "forbidden" { return nil }
@@ -109,6 +112,10 @@ package struct DriveClient: Sendable {
     }
 
     // MARK: - Finding
+
+    package func username() async throws(FileClientError) -> String {
+        try await self.fetch(API.getAccount(about: "your account")).user.username
+    }
 
     /// Returns the names of the drives that the user can access in full, their own first.
     package func names() async throws(FileClientError) -> [String] {

@@ -9,6 +9,9 @@ import Primitives
 enum MountOperations {
     static func list(_ request: FilesRequest) async throws -> MountsDocument {
         let subject = try request.subject
+        if let scope = subject.scope, try await !self.allows(scope, request) {
+            try await request.require(.allFiles)
+        }
         // A cached list could still contain a share that has just been revoked.
         let mounts = try await Mounts(request.drives).list(
             of: subject, bypassCache: true, deadline: request.deadline
@@ -22,9 +25,27 @@ enum MountOperations {
         }
         // The root stands for a current share that may have been missed.
         let unknown = Set(truncated).sorted().map { DriveItem(.root, in: $0).fileID }
+        var (hidden, revoked) = (ids(areRevoked: false) + unknown, ids(areRevoked: true))
+        var named = mounts.map(self.describe)
+        // A session for one folder learns only what tells whether that folder was revoked.
+        if let drive = subject.scope?.item?.drive {
+            let isInDrive = { (id: String) in id.hasBytePrefix("\(drive):") }
+            hidden = (named.map(\.id) + hidden).filter(isInDrive)
+            (named, revoked) = ([], revoked.filter(isInDrive))
+        }
         return MountsDocument(
-            ownDrive: subject.user.drive.text, mounts: mounts.map(self.describe),
-            hidden: ids(areRevoked: false) + unknown, revoked: ids(areRevoked: true))
+            ownDrive: subject.user.drive.text, mounts: named, hidden: hidden, revoked: revoked)
+    }
+
+    /// Returns whether a session with a scope, such as that of a synced folder, gets an answer.
+    ///
+    /// A client tries its new session here, and keeps it if that works. So the answer must be the
+    /// same at every edge, which it is once the upgrade is confirmed.
+    private static func allows(_ scope: AccessScope, _ request: FilesRequest) async throws -> Bool {
+        guard scope.role >= .viewer,
+            scope.item == nil || scope.item?.fileID == request.parameter("folder")
+        else { return false }
+        return try await request.cluster.hasReached(.release04, by: request.deadline)
     }
 
     /// Returns the answered shares, and those others that a client needs to judge a revocation.

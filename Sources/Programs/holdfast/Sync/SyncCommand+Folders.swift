@@ -59,7 +59,8 @@ extension SyncCommand {
             // A session is never sent to a server other than the one that issued it.
             if !hasSession || !folder.isServed(by: login.client) {
                 guard remote != nil || folder.isServed(by: login.client) else { return folder }
-                try await self.registry.createSession(for: folder, with: login.client, ca: login.ca)
+                try await self.registry.createSession(
+                    for: folder, with: login.client, ca: login.ca, self.options)
             }
             folder.edges = login.client.options.edges.map(\.description)
         }
@@ -102,16 +103,21 @@ extension SyncCommand {
         if local == nil { throw CommandError.unknownCommand(word, of: "sync", verbs) }
     }
 
-    /// Resolves the operand PATH, if there is one. The saved spelling needs no connection.
+    /// Resolves the operand PATH, if there is one. The saved path needs no connection.
     private func remotePath(of known: SyncedFolder?) async throws -> String? {
         guard let text = self.operands.dropFirst().first else { return nil }
-        if let saved = known?.remotePath, text.withoutTrailingSlash == saved { return saved }
-        let client =
-            if let known { try await self.registry.client(for: known, self.options) } else {
-                try await ClientCommand.signedIn(
-                    self.options, self.registry.environment, for: "sync"
-                ).client
+        if let known {
+            let user = try await self.registry.session(of: known)?.user ?? ""
+            let names = text.splitBytes(separator: "/").filter { $0 != "." }.map(String.init)
+            let spellings = [names] + (text.hasBytePrefix("/") ? [] : [[user] + names])
+            if spellings.contains(where: { $0.joined(separator: "/") == known.remotePath }) {
+                return known.remotePath
             }
+        }
+        // The folder's own session sees nothing but the folder.
+        let client = try await ClientCommand.signedIn(
+            self.options, self.registry.environment, for: "sync"
+        ).client
         defer { client.close() }
         if text.splitBytes(separator: "/").first?.containsByte("(") == true {
             // It may start with the name of a mount, such as "Plans (ada)".
@@ -186,7 +192,23 @@ extension SyncCommand {
             folder[keyPath: limit] = try SettingSources(options: self.options)
                 .rate(name, atLeast: FileClientOptions.minBandwidthLimit)
         }
+        if folder.includesShares != saved.includesShares { try await self.fitSession(to: folder) }
         return folder
+    }
+
+    /// Replaces a folder's session if it has another reach than the folder needs. Widening it needs
+    /// the user's own sign-in. Without one, narrowing is left to the next `holdfast login`.
+    private func fitSession(to folder: SyncedFolder) async throws {
+        guard let session = try await self.registry.session(of: folder), let reach = session.reach,
+            reach != session.reach(for: folder),
+            let login = try await self.login(isOptional: reach != .folder)
+        else { return }
+        defer { login.client.close() }
+        guard folder.isServed(by: login.client) else {
+            throw CommandError.usage("run holdfast login \(folder.edges.first ?? "") first")
+        }
+        try await self.registry.createSession(
+            for: folder, with: login.client, ca: login.ca, self.options, keepsOld: reach != .folder)
     }
 
     /// Changes a folder's settings, and waits until its process, if any, has applied them.

@@ -127,6 +127,8 @@ final class SyncProcess: Sendable {
         options.moveExclusions = { (moves) throws(FileError) in
             try self.registry.moveExclusions(moves, of: folder)
         }
+        let session = try await self.registry.session(of: folder)
+        if session?.reach == .folder { options.remoteID = session?.folder?.id }
         options.includesShares = folder.includesShares
         let agent = SyncAgent(
             self.environment, loop: loop, client: client, stores: RocksStoreFactory(),

@@ -76,9 +76,9 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
         }
         if self.scenario.hasShareInside { try await self.shareFolder(with: client) }
         for index in self.scenario.devices.indices {
+            let user = try await self.deviceSession(of: index == 1 ? guest : owner, for: path)
             let device = try SimulatedDevice(
-                index, self.cluster, self.scenario, self.model, client: index == 1 ? guest : owner,
-                remotePath: path)
+                index, self.cluster, self.scenario, self.model, client: user, remotePath: path)
             self.devices.append(device)
             device.start()
         }
@@ -145,6 +145,18 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
     {
         API.setGrant(
             folder.id, body: .init(username: user, role: role.rawValue), about: folder.path)
+    }
+
+    /// Returns the options of a client with such a session as `holdfast sync` keeps.
+    private func deviceSession(of user: FileClientOptions, for path: String) async throws
+        -> FileClientOptions
+    {
+        let process = self.cluster.clientMachine.environment
+        let drives = FileClient(process, loop: process.loops[0], options: user).drives
+        let folder = self.scenario.hasShareInside ? nil : try await drives?.existing(path).id
+        let token = try await drives?.createFileSession(
+            label: "sync", scope: Requests.Scope(role: "editor", folder: folder))
+        return FileClientOptions(edges: user.edges, .session(Redacted(token ?? "")))
     }
 
     /// Creates a user, and returns the options of a client that is signed in as them.
