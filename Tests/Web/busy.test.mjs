@@ -3,7 +3,7 @@ import test from "node:test";
 
 import "./browser.mjs";
 import {change} from "../../Sources/Web/app/api/batch.js";
-import {maxBusyRetries, send} from "../../Sources/Web/app/api/client.js";
+import {maxBusyRetries, onReauthenticationRequired, send} from "../../Sources/Web/app/api/client.js";
 
 const busy = {status: 429, type: "overloaded", detail: "Busy"};
 
@@ -34,6 +34,18 @@ test("only the refused entries of a batch are sent again", async context => {
     await Promise.all(["a", "b", "c"].map(id => change("delete", {id})));
     assert.deepEqual(sent, ["a", "b", "c", "b"]);
 });
+
+for (const isConfirmed of [true, false]) {
+    test(`a batch asks once for the password, which is ${isConfirmed ? "entered" : "not entered"}`, async context => {
+        let prompts = 0;
+        onReauthenticationRequired(async () => ++prompts > 0 && isConfirmed);
+        const problem = {status: 403, type: "reauthentication-required", detail: "Confirm your password"};
+        serve(context, (_, {changes}) => ({results: changes.map(() => prompts > 0 && isConfirmed ? {} : {problem})}));
+        const results = await Promise.allSettled(["a", "b"].map(id => change("delete-permanently", {id})));
+        assert.deepEqual(results.map(({status}) => status), Array(2).fill(isConfirmed ? "fulfilled" : "rejected"));
+        assert.equal(prompts, 1);
+    });
+}
 
 for (const [type, retries] of [["overloaded", maxBusyRetries], ["too-many-attempts", 0]]) {
     test(`a write is retried ${retries} times after ${type}`, async context => {

@@ -1648,7 +1648,8 @@ paths:
         Each change succeeds or fails independently, and its conditions are checked atomically with it. A failed
         condition is 412 `changed`. If a change is malformed, the whole request is rejected, but an invalid name fails
         only its own change. Consecutive changes with the same action run concurrently; otherwise changes run in order.
-        All restores run together with the first one, folders before their contents.
+        All restores run together with the first one, folders before their contents. `delete-permanently` is sensitive,
+        and fails with 403 without a recent sign-in.
       requestBody:
         required: true
         content:
@@ -3520,7 +3521,7 @@ paths:
         "200": {$ref: "#/components/responses/Files"}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: Empty the trash. Drive managers only
+      summary: Empty the trash. Drive managers only. Sensitive
       parameters:
         - {name: drive, in: query, schema: {type: string}, description: Defaults to the user's own drive}
       responses:
@@ -3543,7 +3544,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/trash/{id}:
     delete:
-      summary: Permanently delete an item in the trash. Drive managers only
+      summary: Permanently delete an item in the trash. Drive managers only. Sensitive
       parameters:
         - {$ref: "#/components/parameters/id"}
       responses:
@@ -3598,7 +3599,8 @@ paths:
       summary: List the shares and team drives that the user can sync
       description: >
         The lists are complete for the shares that the user has answered, or the request fails. An unanswered share
-        appears only where a client needs it to judge a revocation. It needs a session without a scope.
+        appears only where a client needs it to judge a revocation. A session that is limited to a folder must name
+        it in `folder`, and gets only IDs in that folder's drive, in `hidden` and `revoked`.
       parameters:
         - name: folder
           in: query

@@ -64,6 +64,12 @@ public enum PlantedBug: UInt32, CaseIterable, Sendable {
     case trustUnboundDigests
     /// A lease doesn't depend on the lookups that were answered from an edge's cache.
     case forgetCachedLookup
+    /// Any credential of a manager can delete trash and versions permanently.
+    case purgeWithoutSignIn
+    /// A share reveals what was deleted or replaced before it.
+    case revealHistory
+    /// The clean-up after a failed job removes items that aren't the job's.
+    case cleanUpOthersItems
 
     /// Whether the bug is switched on. Always `false` outside the simulator.
     public var isPlanted: Bool { holdfast_hook_is_on(self.rawValue) }

@@ -127,8 +127,8 @@ extension FilesRoute {
         .init(
             API.listVersions, query: "restore_generation limit cursor", lookup: .metadata,
             VersionOperations.list),
-        .init(API.deleteVersions, for: .recentSignIn, VersionOperations.delete),
-        .init(API.deleteVersion, for: .recentSignIn, VersionOperations.delete),
+        .init(API.deleteVersions, VersionOperations.delete),
+        .init(API.deleteVersion, VersionOperations.delete),
         .init(API.restoreVersion, conditional: true, VersionOperations.restore),
         .init(
             API.previewRewind, for: .allFiles, query: "to limit cursor", RewindOperations.preview),
@@ -224,7 +224,7 @@ extension FilesRoute {
             ScanOperations.listFindings),
         .init(API.releaseFinding, for: .administrators, ScanOperations.release),
         .init(API.rescan, for: .administrators, ScanOperations.rescan),
-        .init(API.listMounts, for: .allFiles, query: "folder", MountOperations.list),
+        .init(API.listMounts, query: "folder", MountOperations.list),
         .init(API.listSharedWithMe, query: "limit cursor", ShareOperations.withMe),
         .init(API.answerShare, for: .allFiles, ShareOperations.answer),
         .init(API.listSharedByMe, for: .allFiles, query: "limit cursor", ShareOperations.byMe),

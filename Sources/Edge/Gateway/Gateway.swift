@@ -6,6 +6,7 @@
 // `Refusal` an error response. An API returns stored content as a `Download`, and `LeaseTable` lets
 // caches repeat it without the API. `ops/design/access.md` follows a GET through all of them.
 
+import Catalog
 import ClusterClient
 import DriveAccess
 import HTTPSyntax
@@ -72,6 +73,14 @@ package final class Gateway: Sendable {
                 let refusal = Refusal(of: error)
                 if refusal.status.isTransient { throw error }
                 throw refusal.denial ?? .failed(refusal.message)
+            }
+        }
+        if let session = identity.session {
+            exchange.authorization.setRecentSignIn { [users = self.users] in
+                guard session.mayManageAccount else { throw Refusal.appCannotPurge }
+                guard try await users.isRecentlyAuthenticated(session) else {
+                    throw Refusal.reauthenticationRequired
+                }
             }
         }
         return self.anonymous(exchange).map { identity.holder }

@@ -64,6 +64,8 @@ extension PlantedBug {
         case .skipPermissionCheck, .keepRevokedGrant:
             (["--workload", "access", "--nodes", "1"], 30)
         case .keepChangedFile: (["--workload", "access", "--nodes", "1"], 300)
+        case .purgeWithoutSignIn, .revealHistory, .cleanUpOthersItems:
+            (["--workload", "history", "--nodes", "1"], 60)
         case .ignoreLock: (["--workload", "files", "--nodes", "1"], 30)
         case .unsyncedChunk: (["--workload", "files", "--nodes", "1"], 100)
         case .unsyncedLog, .ignoreInvalidation: (["--workload", "objects"], 30)

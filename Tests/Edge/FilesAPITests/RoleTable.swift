@@ -182,9 +182,9 @@ enum RoleTable {
         Row("POST download-urls", #"{"files": [{"id": "<file>"}]}"#, signedIn),
         // Strangers find nothing in the trash.
         Row("GET trash?drive=<drive>", signedIn),
-        Row("DELETE trash?drive=<drive>", managers, 204),
+        Row("DELETE trash?drive=<drive>", unscopedManagers, 204),
         Row("POST trash/<trashed>/restore", editors),
-        Row("DELETE trash/<trashed>", managers, 204),
+        Row("DELETE trash/<trashed>", unscopedManagers, 204),
         Row("GET tree/<root>", viewers),
         Row("GET changes?folder=<root>", viewers),
         Row("GET notifications?wait=0", signedIn),
@@ -241,7 +241,7 @@ enum RoleTable {
         Row(
             "POST files/<file>/links/<0123>/mail", #"{"to": []}"#,
             [401, 404, 404, 404, 403, 403, 404, 403, 404, 403, 403]),
-        Row("GET mounts", unscoped),
+        Row("GET mounts", [401, 200, 200, 200, 200, 200, 200, 200, 200, 200, 403]),
         Row("GET shares/with-me", signedIn),
         Row("PATCH shares/with-me/<root>", #"{"state": "declined"}"#, grantees, 204),
         Row("GET me/notifications", unscoped),

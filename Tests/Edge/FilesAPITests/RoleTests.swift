@@ -91,7 +91,7 @@ import Testing
         let actions = [
             ("delete", "fresh", RoleTable.editors), ("move", "fresh", RoleTable.editors),
             ("copy", "fresh", RoleTable.editors), ("restore", "trashed", RoleTable.editors),
-            ("delete-permanently", "trashed", RoleTable.managers),
+            ("delete-permanently", "trashed", RoleTable.unscopedManagers),
         ]
         try RoleFixture.run { fixture in
             for (action, item, statuses) in actions {

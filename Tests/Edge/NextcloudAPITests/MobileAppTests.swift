@@ -155,7 +155,7 @@ import Testing
     }
 
     @Test(.ci, arguments: MobileApp.allCases)
-    func `the trash screen opens a deleted folder, restores and purges`(app: MobileApp) throws {
+    func `the trash screen opens a deleted folder and restores`(app: MobileApp) throws {
         try app.run { phone in
             let base = "/remote.php/dav/trashbin/dora"
             for top in MobileApp.folders {
@@ -173,8 +173,8 @@ import Testing
                         expectTrue(Int64(item.string(name)) != nil, name)
                     }
                 }
-                // Only managers delete permanently.
-                try await phone.expect(top == "Own" ? 204 : 403, "DELETE \(folder.href)b")
+                // Only the web app deletes permanently.
+                try await phone.expect(403, "DELETE \(folder.href)b")
                 for item in [photo, folder] {
                     let name = item.string("nc:trashbin-filename")
                     try await phone.expect(
@@ -182,7 +182,7 @@ import Testing
                         headers: Self.overwrite)
                 }
                 for path in ["a.jpg", "d/c"] { try await phone.expectFile("\(top)/\(path)", "old") }
-                try await phone.expect(top == "Own" ? 404 : 200, "HEAD \(top)/d/b")
+                try await phone.expect(200, "HEAD \(top)/d/b")
             }
         }
     }

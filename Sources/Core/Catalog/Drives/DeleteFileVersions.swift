@@ -6,7 +6,8 @@ import Wire
 ///
 /// Versions that were replaced before the manager got access to the file are kept.
 @Wire public struct DeleteFileVersions: DriveCommand {
-    public static let rules = CommandRules(tag: 221, scope: .dataGroups, proposer: .edge)
+    public static let rules = CommandRules(
+        tag: 221, scope: .dataGroups, proposer: .edge, destroysHistory: true)
 
     /// The maximum number of rows that one command reads and writes for the versions.
     private static let maxRows = 1_024

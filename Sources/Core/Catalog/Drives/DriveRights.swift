@@ -115,7 +115,7 @@ struct ItemAccess {
 
     /// Returns whether the user may see content that was deleted or replaced by a change.
     func seesHistory(at change: VersionID) -> Bool {
-        self.since.map { $0.change <= change } ?? true
+        self.since.map { $0.change <= change || PlantedBug.revealHistory.isPlanted } ?? true
     }
 }
 

@@ -8,7 +8,7 @@ import Wire
 /// can be emptied.
 @Wire public struct EmptyTrash: DriveCommand {
     public static let rules = CommandRules(
-        tag: 77, scope: .dataGroups, proposer: .edge, isIdempotent: true)
+        tag: 77, scope: .dataGroups, proposer: .edge, isIdempotent: true, destroysHistory: true)
 
     @Label("of") public let drive: BucketName
     @Label("by") @Convertible public let subject: Subject

@@ -4,7 +4,8 @@ import Wire
 
 /// Permanently deletes an item in the trash. Requires the manager role.
 @Wire public struct PurgeItem: ItemCommand {
-    public static let rules = CommandRules(tag: 69, scope: .dataGroups, proposer: .edge)
+    public static let rules = CommandRules(
+        tag: 69, scope: .dataGroups, proposer: .edge, destroysHistory: true)
 
     @Label("_") public let item: ItemNumber
     @Label("in") public let drive: BucketName

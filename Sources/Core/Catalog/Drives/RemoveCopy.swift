@@ -30,7 +30,9 @@ import Wire
 
     /// Returns whether the command may remove an item.
     func covers(_ item: Item?) -> Bool {
-        self.subject.job.map { item?.job == JobMark(id: $0) } ?? false
+        self.subject.job.map {
+            item?.job == JobMark(id: $0) || PlantedBug.cleanUpOthersItems.isPlanted
+        } ?? false
     }
 
     public func apply(to tree: DriveTree) throws -> DriveOutcome {

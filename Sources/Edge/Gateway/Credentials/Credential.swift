@@ -1,3 +1,4 @@
+import Catalog
 import DriveAccess
 import ObjectAccess
 import Primitives
@@ -44,6 +45,8 @@ package enum Sender: Sendable {
     package let sender: Sender
     /// When the credential expires, and who may use it. Its leases inherit both.
     package let limits: Authorization.Limits
+    /// The session, if the credential is one itself. A URL that a session has signed is none.
+    package var session: UserSession?
 }
 
 /// A request's verified credential, and the services that work under its `Authorization`.

@@ -46,7 +46,7 @@ extension Identity<SignedInUser> {
     init(_ found: SignedInUser) {
         self.init(
             found, sender: .user(found.user.name.text),
-            limits: .init(expires: found.session.expires))
+            limits: .init(expires: found.session.expires), session: found.session)
     }
 }
 

@@ -41,6 +41,11 @@ extension Refusal {
         .reauthenticationRequired, code: "reauthentication-required",
         "Confirm your password to do this, or sign in again")
 
+    /// Not 401, upon which apps discard their password and ask the user to sign in again.
+    static let appCannotPurge = Refusal(
+        .outsideScope, code: "forbidden",
+        "Devices and apps can't delete trash or old versions permanently. Use the web app")
+
     package static let twoFactorRequired = Refusal(
         .twoFactorRequired, code: "two-factor-required",
         "Your administrator requires two-factor authentication. Set it up in the web app")

@@ -50,6 +50,7 @@ package final class Authorization: Sendable {
 
     private struct State: Sendable {
         var credential: Check?
+        var recentSignIn: (@Sendable () async throws -> Void)?
         var limits = Limits()
         var permissions: [(name: Requirement, check: Check)] = []
         var requirementCount = 0
@@ -111,6 +112,19 @@ package final class Authorization: Sendable {
             state.gracePeriod = .zero
             state.nextConfirmation = self.loop.now + Self.period
         }
+    }
+
+    /// Sets the check that throws unless the user has just entered their password. Only a session
+    /// has one, so no other credential can destroy a drive's history.
+    package func setRecentSignIn(_ check: @escaping @Sendable () async throws -> Void) {
+        self.state.withLock { $0.recentSignIn = check }
+    }
+
+    func requireRecentSignIn() async throws {
+        guard let check = self.state.withLock({ $0.recentSignIn }) else {
+            throw Denial.outsideScope
+        }
+        try await check()
     }
 
     package var limits: Limits { self.state.withLock { $0.limits } }

@@ -22,6 +22,11 @@ package struct Metadata: Sendable {
     /// - Throws: A `Denial` if the authorization was revoked; `.unavailable` or `.diskFull` if
     ///   the command was not applied; `.outcomeUnknown` if it may have been.
     package func submit<C: Command>(_ command: C, deadline: Instant) async throws -> C.Outcome {
+        if C.rules.destroysHistory, case .request(let authorization) = self.authority,
+            !PlantedBug.purgeWithoutSignIn.isPlanted
+        {
+            try await authorization.requireRecentSignIn()
+        }
         do throws(ClusterError) {
             guard case .request(let authorization) = self.authority else {
                 return try await self.cluster.submit(command, deadline: deadline)

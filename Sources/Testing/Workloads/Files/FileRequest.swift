@@ -49,6 +49,8 @@ struct FileRequest {
         // WebDAV reports a missing folder or a moved item with these too.
         case 403, 405, 409, 412:
             let type = response.document?["type"]?.text ?? ""
+            // A jump of the clock can end the recent sign-in that a purge needs.
+            if type.hasByteSuffix("/reauthentication-required") { return .failed }
             let isVague = self.isWebDAV || type.hasByteSuffix("/folder-gone")
             return .refused(isVague ? [.conflict, .missing] : [.conflict])
         case 423: return .refused([.locked])

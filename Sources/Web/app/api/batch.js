@@ -1,6 +1,6 @@
 // Batches file operations, so that they don't take one round trip each.
 
-import {backOff, maxBusyRetries, problem, scaled, send} from "./client.js";
+import {backOff, maxBusyRetries, problem, reauthenticate, scaled, send} from "./client.js";
 
 /** Small enough that a slow server responds within seconds and progress keeps moving. */
 const maxBatchSize = 200;
@@ -34,7 +34,7 @@ function flush() {
 
 /** Sends the operations in as many parts as the server's load requires, and repeats those that it was too busy for. */
 async function sendBatch(left) {
-    for (let retries = 0; left.length > 0;) {
+    for (let retries = 0, mayPrompt = true; left.length > 0;) {
         const batch = left.splice(0, scaled(maxBatchSize));
         let results;
         try {
@@ -43,16 +43,21 @@ async function sendBatch(left) {
             for (const {reject} of [...batch, ...left]) reject(error);
             return;
         }
+        // Deleting permanently needs a recent sign-in, which each operation reports for itself.
+        const errors = results.map(result => result.problem && problem(result.problem.status, result.problem));
+        const needsPassword = error => error?.kind === "reauthentication-required";
+        const isConfirmed = mayPrompt && errors.some(needsPassword) && await reauthenticate();
+        if (errors.some(needsPassword)) mayPrompt = false;
         const refused = [];
         batch.forEach((entry, index) => {
             const result = results[index];
-            const error = result.problem && problem(result.problem.status, result.problem);
-            if (error?.isBusy && retries < maxBusyRetries) refused.push(entry);
+            const error = errors[index];
+            if (isConfirmed && needsPassword(error) || error?.isBusy && retries < maxBusyRetries) refused.push(entry);
             else if (error) entry.reject(error);
             else entry.resolve(result);
         });
         if (results.some(result => !("problem" in result))) retries = 0;
         left.unshift(...refused);
-        if (refused.length > 0) await backOff({}, retries++);
+        if (refused.length > 0 && !isConfirmed) await backOff({}, retries++);
     }
 }

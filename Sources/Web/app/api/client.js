@@ -34,7 +34,8 @@ export const networkErrorMessage = "Couldn’t reach the server. Try again in a 
 /** Dispatches `signed-out` when the session is no longer valid, and `two-factor-required` when it is limited. */
 export const sessionEvents = new EventTarget();
 
-let reauthenticate = async () => false;
+/** Prompts for the password. Returns false if the user cancels. */
+export let reauthenticate = async () => false;
 
 /** Sets the callback that prompts for the password when a request needs it. It returns false if the user cancels. */
 export function onReauthenticationRequired(callback) {

@@ -57,10 +57,12 @@ import Testing
             let (trash, folder) = ("\(Self.trashbin)/trash", try await Self.entry("old", dora).href)
             try await dora.list(folder, "d:getcontentlength").only { $0.href == folder + "inner" }
                 .has(["d:getcontentlength": "3"])
-            try await dora.expect(204, "DELETE \(folder)")
+            // Only a recent sign-in may, not an app.
+            let signedIn = dora.with(password: dora.api.token)
+            try await signedIn.expect(204, "DELETE \(folder)")
             let left = try await dora.list(trash, "nc:trashbin-filename").dropFirst()
             expectEqual(left.map { $0["nc:trashbin-filename"] }, ["a"])
-            try await dora.expect(204, "DELETE \(trash)")
+            try await signedIn.expect(204, "DELETE \(trash)")
             expectEqual(try await dora.list(trash).count, 1)
         }
     }

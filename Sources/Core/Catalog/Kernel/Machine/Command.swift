@@ -70,6 +70,9 @@ extension Command {
     public private(set) var isIdempotent: Bool = false
     /// The default value of `Command.grows`.
     public private(set) var grows: Bool = false
+    /// Whether it deletes a drive's trash or versions at a user's wish. An edge then submits it
+    /// only for a recent sign-in, whatever the API.
+    public private(set) var destroysHistory: Bool = false
 }
 
 /// The groups that accept a command.
