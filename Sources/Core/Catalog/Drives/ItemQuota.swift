@@ -11,7 +11,7 @@ import Wire
 struct ItemQuota {
     static let minItems: UInt64 = 1_000
     /// Tombstones and change records outlive their items, so changes have a `RowBudget`.
-    private static let changesPerItem: UInt64 = 5
+    static let changesPerItem: UInt64 = 5
     private static let auditEntriesPerItem: UInt64 = 20
     private static let minChangeRation: UInt64 = 2_000
     private static let minAuditRation: UInt64 = 200
@@ -70,14 +70,12 @@ struct ItemQuota {
             for: ItemWeight.sender(event.user, kind: event.action.rawValue))
     }
 
-    /// Charges the history that a change of a lock adds, or returns `false` if there is no space.
-    /// All locks share one daily ration, so that they take nothing from the changes to items.
-    func admitsLockChange() -> Bool {
+    /// Charges the history that a new lock and its end add, or returns `false` if there is no
+    /// space. Locks share the budget of typing, so that they take nothing from the other changes.
+    func admitsLock() -> Bool {
         guard let limit = self.tree.drive.maxItems else { return true }
-        let changes = limit * Self.changesPerItem
-        return self.tree.drive.changes.take(
-            of: changes, leaving: changes, minRation: Self.minChangeRation, at: self.tree.entry.now,
-            for: ItemWeight.sender(nil, kind: 2))
+        return self.tree.drive.derived.saves.take(
+            1, of: limit * Self.changesPerItem + Self.minSaves, at: self.tree.entry.now)
     }
 
     /// Who pays for the auxiliary rows that the command adds, or `nil` for the owner.

@@ -291,6 +291,23 @@ import Testing
         try expectNil(self.lock("top/b", by: Subject(ada)))
     }
 
+    @Test func `clients learn of every lock that a revocation releases`() throws {
+        let deep = "top/in/" + String(repeating: "d/", count: 30)
+        let folders = (0..<CatalogLimits.claimsPerUser).map { "top/in/\($0)/" + deep.dropFirst(7) }
+        for (number, folder) in folders.enumerated() {
+            try self.world.change(self.put(folder + "a"))
+            try #require(try self.lock(folder + "a", number) == nil)
+        }
+        func changes() throws -> [VersionID?] {
+            try folders.map { try self.world.item(path(String($0.dropLast())))?.change }
+        }
+        let before = try changes()
+        try self.grant(nil, to: self.bob)
+        try expectEqual(self.locks(), [])
+        try self.world.expireRows()
+        try expectEqual(zip(before, changes()).count { $0 == $1 }, 0)
+    }
+
     @Test func `refused moves and listings read no more rows as locks are added`() throws {
         let group = self.world.group
         func rowsRead(afterLocking numbers: Range<Int>) throws -> Int {

@@ -83,6 +83,15 @@ import Testing
         let queued = try group.view.queuedAudit(limit: 999).filter { $0.drive == ada.drive }
         expectEqual(queued.count, accepted + 1)
         expectEqual(queued.count { $0.event.details[.omitted] == "2" }, 1)
+        // The summary grows between its delivery and the confirmation.
+        for _ in 0..<2 {
+            let summary = try group.view.queuedAudit(limit: 999).filter { $0.ordinal == .max }
+            try group.send(DeliverAudit(summary, to: ada.drive))
+            group.pass(.seconds(1))
+            expectTrue(try set(photos, isPublic: false))
+        }
+        let log = unwrap(try self.world.query(AuditQuery(of: ada.drive, for: ada, limit: 9)).found)
+        expectEqual(log.items.compactMap { $0.details[.omitted] }, ["3"])
         try group.send(ConfirmAudit(Array(queued.prefix(2)), of: photos.slot))
         expectTrue(try set(second))
     }

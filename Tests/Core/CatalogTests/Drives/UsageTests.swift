@@ -148,6 +148,30 @@ extension DriveWorld {
         try expectEqual(self.space().history.days, days)
     }
 
+    @Test func `a clock that undoes real downtime, or visits another month, loses no traffic`()
+        throws
+    {
+        try self.world.send(SetGroupVersion(to: .release04))
+        let traffic = RecordTraffic([.user(ada, Self.bytes, isActive: true)])
+        func monthly() throws -> UInt64 {
+            try self.world.sampleUsage().entries[0].sample.monthlyTraffic.uploaded
+        }
+        for _ in 0..<2 {
+            try self.world.jump(days: 4)
+            try self.world.send(traffic)
+        }
+        let days = try self.space().history.days
+        try self.world.jump(days: -7)
+        try expectEqual(self.space().history.days, [])
+        try self.world.jump(days: 7)
+        try expectEqual(self.space().history.days.map(\.traffic), days.map(\.traffic))
+        for jump in [60, -60] {
+            try self.world.jump(days: jump)
+            try self.world.send(traffic)
+        }
+        try expectEqual(monthly(), 3 * Self.bytes.uploaded)
+    }
+
     @Test func `a late or repeated delivery changes nothing`() throws {
         try self.put("a", 10)
         let first = try self.world.sampleUsage()

@@ -48,20 +48,27 @@ struct AuditQueue {
         guard self.isRevocation else { throw self.entry.abort(with: .refused(.auditQueueFull)) }
         let sender = ItemWeight.sender(new.event.user, kind: new.event.action.rawValue)
         let last = try self.entry.view.get(Tables.queuedAudit[new.slot, new.drive, (sender, .max)])
-        // Known bug: ops/reference/known-bugs.md#audit-event-counted-twice
+        // The last summary may have been delivered already. With its time, this one replaces it.
+        var event = new.event.replacing(last?.event)
+        event.time = last?.event.time ?? event.time
         let summary = QueuedAudit(
-            slot: new.slot, drive: new.drive, position: sender, ordinal: .max,
-            event: new.event.replacing(last?.event))
+            slot: new.slot, drive: new.drive, position: sender, ordinal: .max, event: event)
         try self.replace(last, with: summary)
     }
 
     /// Appends an entry to its drive's log, unless the drive is gone or already has it.
     func log(_ queued: QueuedAudit) throws(StoreError) {
         let key = Tables.audit[queued.drive, queued.event.time, queued.id]
-        guard let drive = try self.entry.anyBucket(queued.drive), drive.isDrive,
-            try self.entry.view.get(key) == nil
-        else { return }
-        try self.entry.audit(queued.event, in: queued.drive, at: key)
+        guard let drive = try self.entry.anyBucket(queued.drive), drive.isDrive else { return }
+        let logged = try self.entry.view.get(key)
+        if queued.ordinal == .max {
+            // A summary of revocations needs no budget, and keeps its own row, so that it can grow.
+            guard logged.map({ $0.omitted < queued.event.omitted }) ?? true else { return }
+            try self.entry.set(key, to: queued.event)
+        } else {
+            guard logged == nil else { return }
+            try self.entry.audit(queued.event, in: queued.drive, at: key)
+        }
         try self.entry.notifications.audited(queued.event, in: drive)
     }
 

@@ -31,7 +31,9 @@ struct DriveLocks {
             after[place].refreshed = entry.now
             after[place].expires = entry.now + (lock.expires - lock.refreshed)
         }
-        guard after.count <= CatalogLimits.locksPerItem else { throw tree.abort(.limitReached) }
+        guard after.count <= CatalogLimits.locksPerItem else {
+            throw tree.abort(try tree.claims.refusal(.tooManyHolders))
+        }
         tree.drive.lockCount = max(tree.drive.lockCount - before.count, 0) + after.count
         try entry.set(key, to: after.isEmpty ? nil : ItemLocks(locks: after))
         if notifies, after != before, let lock = after.first ?? before.first {
@@ -46,8 +48,7 @@ struct DriveLocks {
             let parent = try self.tree.view.item(item.folder),
             // If this command has already changed the folder, clients will list it anyway.
             parent.change != self.tree.entry.version,
-            let folders = try self.tree.view.folders(above: item),
-            self.tree.quota.admitsLockChange()
+            let folders = try self.tree.view.folders(above: item)
         else { return }
         self.tree.propagate(folders, FolderDelta())
         self.tree.itemInvalidations.contents.insert(number)
@@ -58,10 +59,14 @@ struct DriveLocks {
     func release(below items: [Item], where isReleased: (Lock) -> Bool) throws(StoreError) {
         for row in try self.view.rows(below: items)
         where row.locks.isEmpty || row.locks.contains(where: isReleased) {
-            // Known bug: ops/reference/known-bugs.md#late-changes-to-locks
-            // Many locks in deep folders must not push a revocation over its budget.
-            try self.update(row.key, notifies: self.tree.entry.hasSpareRows) { locks in
-                locks.filter { !isReleased($0) }
+            // Many locks in deep folders must not push a revocation over its budget. So the rest
+            // only expire now, and `ExpireRows` removes them and tells the clients.
+            let (hasSpareRows, now) = (self.tree.entry.hasSpareRows, self.tree.entry.now)
+            try self.update(row.key, notifies: hasSpareRows) { locks in
+                if hasSpareRows { return locks.filter { !isReleased($0) } }
+                return locks.map {
+                    isReleased($0) ? $0.with(\.refreshed, now).with(\.expires, now) : $0
+                }
             }
         }
     }

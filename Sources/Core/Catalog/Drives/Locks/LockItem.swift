@@ -47,6 +47,7 @@ import Wire
                 try !options.isDeep || !locks.hasRow(below: found.items, where: conflicts)
             else { throw DriveRefusal.locked }
             try tree.claims.admit(.lock, of: self.subject.user)
+            guard tree.quota.admitsLock() else { throw DriveRefusal.changeQuotaExceeded }
             return try self.grant(token, options, on: found.items, in: tree)
         case .refresh:
             // The lock may be a deep one on an ancestor. It is refreshed on that ancestor, or the

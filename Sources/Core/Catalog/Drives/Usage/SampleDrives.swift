@@ -55,7 +55,11 @@ import Wire
     ) throws(StoreError) {
         let today = UsageDay.number(at: entry.now)
         var sample = self
-        sample.monthlyTraffic = self.traffic(inMonthOf: today)
+        if sample.month != UsageDay.month(of: today) {
+            // Not zero, since a wrong clock may only have been in another month for a while.
+            sample.monthlyTraffic = try UsageSeries.drive(self.drive)
+                .traffic(inMonthOf: today, in: entry.view)
+        }
         sample.month = UsageDay.month(of: today)
         sample.monthlyTraffic.add(traffic)
         sample.traffic.add(traffic)

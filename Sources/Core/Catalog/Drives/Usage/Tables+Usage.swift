@@ -14,7 +14,7 @@ extension Tables {
     static let usageDays = Table<Key3<Slot, EscapedBytes, Descending<UInt16>>, UsageDay>(
         0xf2, section: 71, paidBy: [.each(drives, 2 * (Int(UsageDay.maxDays) + 1)), .cluster],
         restore: .unchanged,
-        lifespan: { $0.lifespan })
+        lifespan: { $0.lifespan }, restamp: UsageDay.restamp)
 
     // These are in the slot of the configuration.
 

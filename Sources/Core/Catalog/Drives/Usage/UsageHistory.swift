@@ -48,6 +48,8 @@ import Wire
     public let opening: StoredBytes?
     public internal(set) var traffic = TransferredBytes()
     public internal(set) var activeUsers: UInt64 = 0
+    /// Whether log time has gone back to before this day since the row was written.
+    var wasAhead = false
 
     /// The most days that a report covers, and how long rows are kept.
     public static let maxDays: UInt16 = 366
@@ -74,14 +76,22 @@ import Wire
         return number - UInt16(ofYear - monthStart)
     }
 
-    /// A row that a wrong clock has dated in the future is deleted when the clock is corrected.
-    ///
-    /// Tomorrow's row stays. Log time follows a wrong clock back by up to a day, and today's real
-    /// row then looks like that of tomorrow.
+    /// Tomorrow's row isn't stamped in the future. Log time follows a wrong clock back by up to a
+    /// day, and today's real row then looks like that of tomorrow.
     var lifespan: Lifespan {
-        // Known bug: ops/reference/known-bugs.md#usage-after-a-wrong-clock
-        Lifespan(from: Self.start(of: self.number), for: .days(Self.maxDays + 1))
-            .stamped(Self.start(of: max(self.number, 1) - 1))
+        let span = Lifespan(from: Self.start(of: self.number), for: .days(Self.maxDays + 1))
+        return self.wasAhead ? span : span.stamped(Self.start(of: max(self.number, 1) - 1))
+    }
+
+    /// Handles a row that log time has left in the future.
+    ///
+    /// Either the clock was ahead, or it is behind now and has undone real downtime. So a row of the
+    /// next weeks is kept, and reports skip it until its day. A later one is a wrong clock's.
+    static func restamp(_ day: Self, at key: RowKey<Self>, in entry: OpenEntry) throws(StoreError) {
+        let isKept =
+            try entry.view.clusterVersion() >= .release04
+            && Self.start(of: day.number) - entry.now <= .days(31)
+        try entry.set(key, to: isKept ? day.with(\.wasAhead, true) : nil)
     }
 }
 
@@ -117,13 +127,32 @@ import Wire
         if old == nil { try entry.add(key, day) } else if day != old { entry.put(key, day) }
     }
 
+    /// Reads the rows of the latest days that have begun, or may have, newest first.
+    func days(limit: Int, in view: CatalogView) throws(StoreError) -> [UsageDay] {
+        let today = UsageDay.number(at: try view.clock().time)
+        let cursor = view.scan(Tables.usageDays.prefix(self.slot, self.name))
+        var days: [UsageDay] = []
+        while days.count < limit, let day = try cursor.next()?.value() {
+            if !day.wasAhead || day.number <= today { days.append(day) }
+        }
+        return days
+    }
+
+    /// Adds up the traffic of a day's month.
+    func traffic(inMonthOf day: UInt16, in view: CatalogView) throws(StoreError) -> TransferredBytes
+    {
+        try self.days(limit: 32, in: view)
+            .filter { UsageDay.month(of: $0.number) == UsageDay.month(of: day) }
+            .reduce(into: TransferredBytes()) { $0.add($1.traffic) }
+    }
+
     /// Reads the rows of the last days, which end with the current storage.
     func history(
         days: UInt16, endingWith current: StoredBytes, isComplete: Bool, in view: CatalogView
     ) throws(StoreError) -> UsageHistory {
         // The first row may be tomorrow's, which a report skips.
         let limit = min(Int(days) + 1, Int(UsageDay.maxDays))
-        let rows = try view.values(Tables.usageDays.prefix(self.slot, self.name), limit: limit)
+        let rows = try self.days(limit: limit, in: view)
         return UsageHistory(current: current, days: rows, isComplete: isComplete)
     }
 }

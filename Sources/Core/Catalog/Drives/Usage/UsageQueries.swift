@@ -193,19 +193,14 @@ extension LocatedItem {
 }
 
 extension UsageSample {
-    private static let maxDaysPerMonth = 31
-
     /// Returns a team's sample with the traffic of the latest month in the team's history.
     fileprivate func withTeamTraffic(in view: CatalogView) throws(StoreError) -> UsageSample {
         guard self.isTeam, let team = UserName(self.drive.text) else { return self }
         let series = UsageSeries.team(team)
-        let days: [UsageDay] = try view.values(
-            Tables.usageDays.prefix(series.slot, series.name), limit: Self.maxDaysPerMonth)
-        guard let newest = days.first else { return self }
+        guard let newest = try series.days(limit: 1, in: view).first else { return self }
         var sample = self
         sample.month = UsageDay.month(of: newest.number)
-        sample.monthlyTraffic = TransferredBytes()
-        for day in days where day.number >= sample.month { sample.monthlyTraffic.add(day.traffic) }
+        sample.monthlyTraffic = try series.traffic(inMonthOf: newest.number, in: view)
         return sample
     }
 }

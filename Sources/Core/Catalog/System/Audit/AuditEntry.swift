@@ -17,12 +17,14 @@ import Wire
     public private(set) var count: UInt32 = 1
     public internal(set) var details: AuditDetails = [:]
 
+    /// The number of earlier events that a summary stands for.
+    var omitted: UInt64 { self.details[.omitted].flatMap { UInt64($0) } ?? 0 }
+
     /// Returns the entry as a summary that also stands for the events of the previous one.
     func replacing(_ last: AuditEntry?) -> AuditEntry {
         guard let last else { return self }
         var summary = self
-        let omitted = last.details[.omitted].flatMap { UInt64($0) } ?? 0
-        summary.details[.omitted] = "\(omitted &+ UInt64(last.count))"
+        summary.details[.omitted] = "\(last.omitted &+ UInt64(last.count))"
         return summary
     }
 
