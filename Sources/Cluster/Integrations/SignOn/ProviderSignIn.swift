@@ -119,10 +119,13 @@ struct ProviderSignIn {
         let claimant = try await self.find(IdentityClaimQuery(self.id))
         var owner: User?
         if let claimant { owner = try await self.find(UserQuery(claimant)) }
+        let isBeingCreated =
+            claimant != nil && owner == nil
+            && self.provider.settings.createsAccount(for: self.groups ?? [])
         if owner?.identity?.id != self.id { owner = nil }
         let (name, proof): (UserName, TokenHash)
         // A deleted user's claim keeps them out, so only a proven link may replace it.
-        var claimsFirst = owner?.isRemoved != true
+        let claimsFirst = owner?.isRemoved != true
         switch self.flow.purpose {
         case .browser, .app, .pendingApp:
             guard let owner else { return try await self.createAccount(replacing: claimant) }
@@ -130,8 +133,8 @@ struct ProviderSignIn {
             return owner.name
         case .invitation(let token, let invited):
             (name, proof) = (invited, TokenHash(of: token))
-            // Only `LinkIdentity` can check it, and a wrong one must not leave a claim behind.
-            claimsFirst = false
+            // A claim for a name without a user would choose that of a new account.
+            guard try await self.find(UserQuery(name)) != nil else { throw SignOnError.cannotLink }
         case .session(let token):
             proof = TokenHash(of: token)
             guard let slot = BearerToken(token)?.slot,
@@ -145,6 +148,7 @@ struct ProviderSignIn {
             name = user.name
         }
         if let owner, owner.name != name, !owner.isRemoved { throw SignOnError.linkedElsewhere }
+        if isBeingCreated { throw SignOnError.linkedElsewhere }
         if claimsFirst { try await self.claim(for: name, replacing: claimant) }
         let link = LinkIdentity(self.id, to: name, proof: proof, origin: self.origin)
         guard try await self.submit(link) == .userChanged else { throw SignOnError.cannotLink }
@@ -152,8 +156,11 @@ struct ProviderSignIn {
         return name
     }
 
-    private func claim(for name: UserName, replacing previous: UserName?) async throws {
-        let claim = ClaimIdentity(self.id, for: name, replacing: previous, signIn: self.record)
+    private func claim(for name: UserName, replacing previous: UserName?, isCreation: Bool = false)
+        async throws
+    {
+        var claim = ClaimIdentity(self.id, for: name, replacing: previous, signIn: self.record)
+        claim.isCreation = isCreation && self.cluster.isSupportedByAllNodes(.release04)
         switch try await self.submit(claim) {
         case .identityClaimed: return
         case .nameTaken: throw SignOnError.noFreeName
@@ -180,8 +187,7 @@ struct ProviderSignIn {
             // Read last, because those keys and buckets may belong to the identity's new account.
             let existing = try await self.find(UserQuery(name))
             guard existing.map({ $0.identity?.id == self.id }) ?? isFree else { continue }
-            // Known bug: ops/reference/known-bugs.md#spare-account
-            try await self.claim(for: name, replacing: previous)
+            try await self.claim(for: name, replacing: previous, isCreation: true)
             previous = name
             let key = try await self.cluster.generateBucketKey(
                 for: name.drive, deadline: self.deadline)

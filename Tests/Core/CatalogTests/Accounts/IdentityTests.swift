@@ -42,6 +42,18 @@ import Testing
         try expectEqual(world.query(IdentityClaimQuery(UsersTests.token(200))).found, ada)
     }
 
+    @Test func `no new user replaces a claim whose sign-in may still run`() throws {
+        let world = try DriveWorld()
+        try world.group.own([AccountPolicy.slot])
+        try expectEqual(world.send(Self.claim(nonce: 1)), .identityClaimed)
+        let second = ClaimIdentity(
+            Self.id, for: user("ada-2"), replacing: ada, signIn: Self.claim(nonce: 2).signIn,
+            isCreation: true)
+        try expectEqual(world.send(second), .nameTaken)
+        world.group.pass(.seconds(30))
+        try expectEqual(world.send(second), .identityClaimed)
+    }
+
     @Test func `no command gives a linked user a password`() throws {
         let world = try DriveWorld()
         try world.send(ChangeUser(ada, UserChanges(isAdministrator: true)))

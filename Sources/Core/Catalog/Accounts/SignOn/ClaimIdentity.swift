@@ -29,19 +29,24 @@ import Wire
 ///
 /// Spending the nonce keeps anyone from signing in with the same token again. The condition keeps
 /// an identity from getting two accounts: if two first sign-ins find no claim, and choose the names
-/// ada and ada-2, the second gets `nameTaken`.
+/// ada and ada-2, the second gets `nameTaken`. So does one that has read a new claim for ada, whom
+/// the first may still be about to create or link.
 @Wire public struct ClaimIdentity: Command {
     public static let rules = CommandRules(
         tag: 98, scope: .dataGroups, proposer: .metaNode, isIdempotent: true)
 
     /// How long a nonce is kept at least. No token is accepted for so long.
     private static let nonceLifetime = Duration.seconds(900)
+    /// How long no new user replaces another sign-in's claim. That sign-in gives up sooner.
+    private static let holdTime = Duration.seconds(30)
 
     @Label("_") public let id: TokenHash
     @Label("for") public let user: UserName
     /// The user in the claim that the caller read, or `nil` if there was none.
     @Label("replacing") public let previous: UserName?
     public let signIn: IdentityClaim.SignIn
+    /// Whether the user is yet to be created.
+    public var isCreation = false
 
     public enum Outcome: UInt8, CommandOutcome {
         case identityClaimed = 133
@@ -57,6 +62,12 @@ import Wire
         let key = Tables.identityClaims[AccountPolicy.slot, self.id.sha256]
         var claim = try entry.view.get(key) ?? IdentityClaim(user: self.user)
         guard claim.user == self.previous || claim.user == self.user else { return .nameTaken }
+        if self.isCreation, claim.user != self.user, let last = claim.signIns.last,
+            last.nonce != self.signIn.nonce,
+            (.zero..<Self.holdTime).contains(entry.clock.age(of: last.time))
+        {
+            return .nameTaken
+        }
         if let earlier = claim.signIns.first(where: { $0.nonce == self.signIn.nonce }) {
             guard earlier.attempt == self.signIn.attempt else { return .nonceSpent }
         } else {
