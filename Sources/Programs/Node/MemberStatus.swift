@@ -324,7 +324,7 @@ extension NodeReport.MasterKeys {
         self.held = keys.held.map(\.description)
         self.active = keys.system.wrapping?.description
         self.former = keys.system.former.map(\.description)
-        self.retired = keys.system.retired.map(\.description)
+        self.retired = keys.system.retired(among: keys.held).map(\.description)
         self.secretsWaiting = keys.secretsWaiting
     }
 }

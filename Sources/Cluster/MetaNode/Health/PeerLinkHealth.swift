@@ -8,6 +8,9 @@ import Wire
 /// that took much longer than the previous one indicates a loss (delay variation, RFC 3393). That
 /// needs no synchronized clocks, and ignores a delay that is long but steady. Links are graded by
 /// their *errored seconds* (ITU-T G.826), so that a single pause or outage counts only once.
+///
+/// A node that is starved of CPU time may also pause between dating a heartbeat and sending it. Its
+/// next one is then dated late too. So a stall counts only between evenly dated heartbeats.
 package struct PeerLinkHealth: Equatable, Sendable {
     /// The increase in transit time, beyond one idle round trip, that counts as a retransmission.
     ///
@@ -29,14 +32,17 @@ package struct PeerLinkHealth: Equatable, Sendable {
         var roundTrip: Duration?
         /// Whether a heartbeat stalled in the current second, or `nil` if none has arrived in it.
         var hasStalled: Bool?
+        /// The time between the dates of the last two heartbeats.
+        var period: Duration?
+        /// Whether the last heartbeat has stalled, if the next one shows that it was sent in time.
+        var mayHaveStalled = false
 
         /// The grade of the worse direction.
         var quality: PeerLinkQuality { max(self.inbound.quality, self.report.quality) }
     }
 
     private var links: [NodeID: PeerLink] = [:]
-    /// The seconds in which this node's own heartbeat rounds were late.
-    private var lag = ErroredSeconds()
+    /// Whether one of this node's own heartbeat rounds was late in the current second.
     private var hasLagged = false
     private var secondEnds: Instant
     /// Whether this node and the peers to which it has clean links are a majority.
@@ -59,7 +65,10 @@ package struct PeerLinkHealth: Equatable, Sendable {
         }
         let stall = Self.minStall + (link.roundTrip ?? .zero)
         let isStall = received - link.received >= (sent - link.sent) + stall
-        link.hasStalled = isStall || link.hasStalled == true
+        let period = sent - link.sent
+        let isEven = link.period.map { max($0, period) - min($0, period) < Self.minLag } ?? true
+        link.hasStalled = link.mayHaveStalled && isEven || link.hasStalled == true
+        (link.mayHaveStalled, link.period) = (isStall && isEven, period)
         link.sent = sent
         link.received = received
         link.report = report
@@ -84,7 +93,6 @@ package struct PeerLinkHealth: Equatable, Sendable {
             }
             return link
         }
-        self.lag.append(isErrored: self.hasLagged)
         self.hasLagged = false
         self.decide(peerCount: peers.count, at: now)
     }
@@ -114,12 +122,9 @@ package struct PeerLinkHealth: Equatable, Sendable {
         self.links[peer]?.report.isWellConnected ?? false
     }
 
-    /// The peers whose links lose packets in either direction, sorted. A node that is starved of
-    /// CPU time names none, because its own late heartbeats look like loss to its peers.
+    /// The peers whose links lose packets in either direction, sorted.
     package var lossyPeers: [NodeID] {
-        // Known bug: ops/reference/known-bugs.md#packet-loss-on-a-starved-node
-        guard self.lag.quality != .lossy else { return [] }
-        return self.links.filter { $0.value.quality == .lossy }.keys.sorted()
+        self.links.filter { $0.value.quality == .lossy }.keys.sorted()
     }
 }
 

@@ -88,7 +88,6 @@ struct MasterKeyRotation: Sendable {
                     "missing_on": lacking.map { "\($0)" }.joined(separator: ","),
                 ])
         }
-        // Known bug: ops/reference/known-bugs.md#master-key-never-retired
         await self.activate(newest, after: keys, skipping: keys.skipped(by: newest, in: rings))
     }
 

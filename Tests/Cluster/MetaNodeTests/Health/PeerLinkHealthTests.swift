@@ -22,6 +22,8 @@ import Testing
         var delay = Duration.zero
         /// The nodes whose heartbeat rounds are late.
         var overloaded: Set<Int> = []
+        /// The nodes that pause while they send heartbeats.
+        var starved: Set<Int> = []
 
         func lossyPeers(of node: Int) -> [NodeID] { self.nodes[node].lossyPeers }
 
@@ -47,13 +49,18 @@ import Testing
 
         private mutating func send(from: Int, to: Int, _ ids: [NodeID], loss: Double) {
             let path = 5 * from + to
-            var due = self.now + self.delay
+            var (due, sent) = (self.now + self.delay, self.now)
+            if self.starved.contains(from) {
+                // Every other heartbeat is dated, and then waits for the next, which is late.
+                let isOdd = self.now.nanoseconds / 200_000_000 % 2 == 1
+                if isOdd { due = due + .milliseconds(200) } else { sent = sent + .milliseconds(80) }
+            }
             for attempt in 0..<5 {
                 guard Double.random(in: 0..<1, using: &self.generator) < loss else { break }
                 due = due + .milliseconds(200 << attempt)
             }
             self.paths[path].append(
-                Heartbeat(report: self.nodes[from].report(for: ids[to]), sent: self.now, due: due))
+                Heartbeat(report: self.nodes[from].report(for: ids[to]), sent: sent, due: due))
             while let first = self.paths[path].first, first.due <= self.now {
                 self.paths[path].removeFirst()
                 self.nodes[to].heard(
@@ -109,8 +116,16 @@ import Testing
         mesh.overloaded = [0]
         mesh.run(seconds: 60) { _, to in to == 0 ? 0.2 : 0 }
         expectEqual(mesh.lossyPeers(of: 0), [])
-        mesh.run(seconds: 60) { from, _ in from == 0 ? 0.2 : 0 }
+        mesh.starved = [0]
+        mesh.run(seconds: 60)
         expectEqual(mesh.changes, [])
-        expectEqual(mesh.lossyPeers(of: 0), [])
+        for node in 0..<5 { expectEqual(mesh.lossyPeers(of: node), []) }
+    }
+
+    @Test func `an overloaded node reports real loss`() {
+        var mesh = Mesh()
+        mesh.overloaded = [0]
+        mesh.run(seconds: 60) { from, to in from == 0 && to == 1 ? 0.3 : 0 }
+        expectEqual(mesh.lossyPeers(of: 0), [NodeID(2)])
     }
 }

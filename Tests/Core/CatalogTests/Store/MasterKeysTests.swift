@@ -26,6 +26,16 @@ import Wire
         AccessKey(id: accessKeyID(id), owner: alice, state: .active, wrappedSecret: envelope)
     }
 
+    @Test func `a key that lost while its node was down counts as retired`() throws {
+        let group = CatalogGroup(.system)
+        for key in [Self.old, Self.new] {
+            try group.apply(operation: try group.view.masterKeys().rotation(to: key))
+        }
+        let (keys, later) = (try group.view.masterKeys(), Self.masterKey(4))
+        expectEqual(keys.retired(among: [Self.old, Self.other, Self.new, later]), [Self.other])
+        expectEqual(keys.retired(among: [Self.other, Self.old, Self.new]), [])
+    }
+
     /// Returns a data group with a bucket and an access key under the old master key.
     private func group() throws -> CatalogGroup {
         let group = CatalogGroup()

@@ -85,6 +85,18 @@ import Wire
         return added.subtracting(self.former + self.retired).sorted()
     }
 
+    /// Returns the retired keys, including those of a node's ring that the current key overtook
+    /// while that node was down. They never became current, so they wrap nothing.
+    public func retired(among ring: [MasterKeyID]) -> [MasterKeyID] {
+        let known = self.former + self.retired
+        guard let current = ring.firstIndex(where: { $0 == self.wrapping }) else {
+            return self.retired
+        }
+        return self.retired
+            + ring[..<current].drop { !known.contains($0) }
+            .filter { !known.contains($0) && self.secretCount(under: $0) == 0 }
+    }
+
     public func secretCount(under key: MasterKeyID) -> UInt64 {
         self.secrets.first { $0.key == key }?.count ?? 0
     }
