@@ -53,12 +53,24 @@ package struct ClusterIndex: Sendable {
     /// keys, as the owner of buckets, or by a policy that has outlived an owner of that name.
     package func hasRights(_ name: OwnerID) async throws(ClusterError) -> Bool {
         guard try await self.accessKeys(of: [name], isOneEnough: true).isEmpty else { return true }
-        let lists = [IndexList(.buckets, of: name), IndexList(.policies, of: name)]
-        let buckets = try await self.rows(
-            in: lists, isOneEnough: true,
+        return try await !self.someBuckets(in: [.buckets, .policies], of: name).isEmpty
+    }
+
+    /// Returns some of the buckets whose policies grant access to a name that is no owner's any more.
+    package func bucketsGranting(formerOwner name: OwnerID) async throws(ClusterError) -> [Bucket] {
+        let granting = try await self.someBuckets(in: [.policies], of: name)
+        guard !granting.isEmpty, try await self.accessKeys(of: [name], isOneEnough: true).isEmpty
+        else { return [] }
+        return granting.filter { $0.owner != name }
+    }
+
+    private func someBuckets(in kinds: [IndexList.Kind], of name: OwnerID)
+        async throws(ClusterError) -> [Bucket]
+    {
+        try await self.rows(
+            in: kinds.map { IndexList($0, of: name) }, isOneEnough: true,
             { BucketName(String(repairing: $0)).map { BucketQuery($0) } },
             where: { $1.kind == .policies ? $0.grantees.contains(name) : Self.isOwned($0, by: $1) })
-        return !buckets.isEmpty
     }
 
     /// Returns a user's webhooks, oldest first.

@@ -68,9 +68,12 @@ extension ClusterOperator {
     /// Creates an access key for an owner, who doesn't need to exist yet. The secret can't be
     /// retrieved again.
     ///
-    /// - Throws: `OperatorError.refused` if the owner is a deleted user, or the ID is taken.
+    /// - Parameter adopts: Whether the key may get what policies grant to a former owner's name.
+    /// - Throws: `OperatorError.refused` if the owner is a deleted user, the ID is taken, or the key
+    ///   would get such grants.
     package func createAccessKey(
-        for owner: OwnerID, id chosen: AccessKeyID? = nil, scope: KeyScope? = nil
+        for owner: OwnerID, id chosen: AccessKeyID? = nil, scope: KeyScope? = nil,
+        adopts: Bool = false
     ) async throws -> (id: AccessKeyID, secret: String) {
         let name =
             AccessKeyID.operatorPrefix + Hex.encode(self.environment.randomBytes(8)).uppercased()
@@ -79,7 +82,9 @@ extension ClusterOperator {
         }
         // A key is valid only while its epoch is its user's, which a password change raises. The
         // index entry comes before the key, so that a listing of the owner's keys can't miss it.
-        let epoch = try await self.undeletedUser(owner)?.keyEpoch ?? 0
+        let user = try await self.undeletedUser(owner)
+        if user == nil, !adopts { try await self.requireNoGrants(to: owner) }
+        let epoch = user?.keyEpoch ?? 0
         try await self.mappingErrors {
             try await self.cluster.index(deadline: self.deadline)
                 .preregister([GlobalEntry(id, in: .accessKeys, of: owner)])
@@ -100,6 +105,17 @@ extension ClusterOperator {
             }
         }
         return (id, String(repairing: made.revealed))
+    }
+
+    private func requireNoGrants(to owner: OwnerID) async throws {
+        let buckets = try await self.mappingErrors {
+            try await self.cluster.index(deadline: self.deadline).bucketsGranting(
+                formerOwner: owner)
+        }
+        guard let bucket = buckets.first else { return }
+        throw OperatorError.refused(
+            "the policy of bucket \(bucket.name) still grants access to a former owner named "
+                + "\(owner); choose another name, or add --adopt to give the new key that access")
     }
 
     /// Returns the user, or `nil` if the owner isn't one. Throws if the user was deleted.

@@ -41,10 +41,11 @@ enum KeyCommand {
         },
         Verb(
             "create", "OWNER [--id HFOPNAME] [--bucket BUCKET] [OPTIONS]",
-            also: "[--dir DIR] " + Self.scopeOptions,
+            also: "[--dir DIR] [--adopt] " + Self.scopeOptions,
             help: "create an access key with OWNER's rights, or only for BUCKET, with --prefix, "
                 + "--access and --expires as in holdfast help bucket. "
-                + "The secret is shown only once"
+                + "The secret is shown only once. If OWNER has no key left, --adopt keeps what "
+                + "policies grant to that name"
         ) { call in
             let owner = try Self.owner(call.operands[0])
             let scope = try call.options.value("bucket").map {
@@ -56,7 +57,8 @@ enum KeyCommand {
                 throw CommandError.option(name, requires: "--bucket")
             }
             let id = try call.options.value("id").map(Self.chosenID)
-            let key = try await call.cluster().createAccessKey(for: owner, id: id, scope: scope)
+            let key = try await call.cluster().createAccessKey(
+                for: owner, id: id, scope: scope, adopts: call.options.flag("adopt"))
             Self.report((key.id.text, key.secret), owner)
         }.unless(.alreadyExists, identifiedBy: "id") { call in
             let key = try await call.cluster().unrevokedKey(call.options.value("id") ?? "")

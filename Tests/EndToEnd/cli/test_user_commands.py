@@ -7,6 +7,7 @@ import struct
 import subprocess
 import time
 
+from s3.client import connect, public_policy
 from support.cluster import PROGRAM, Client, unique, wait_for
 
 
@@ -124,3 +125,15 @@ def test_a_team_cannot_take_the_name_of_an_owner_of_access_keys(cluster):
     name = unique("reports")
     cluster.admin("key", "create", name)
     cluster.add_user("--administrator").send("POST", "teams", {"name": name}, status=409)
+
+
+def test_a_key_gets_the_grants_of_a_former_owner_only_on_request(cluster):
+    name, s3, bucket = unique("app"), connect(cluster), unique("granted")
+    key = json.loads(cluster.admin("key", "create", name, "--json"))["key"]
+    s3.create_bucket(Bucket=bucket)
+    s3.put_bucket_policy(Bucket=bucket, Policy=public_policy(bucket, Principal={"AWS": f"arn:aws:iam:::user/{name}"}))
+    second = json.loads(cluster.admin("key", "create", name, "--json"))["key"]
+    for old in key, second:
+        cluster.admin("key", "revoke", old)
+    assert f"the policy of bucket {bucket}" in cluster.admin("key", "create", name, fails=True)
+    cluster.admin("key", "create", name, "--adopt")

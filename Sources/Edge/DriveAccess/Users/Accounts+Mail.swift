@@ -14,7 +14,8 @@ extension Accounts {
     /// Returns the address to which `invite` sends a user's invitation, if any.
     package func invitationAddress(of name: UserName) async throws -> EmailAddress? {
         guard let user = try await self.find(UserQuery(name)), !user.isDisabled,
-            let address = user.confirmedEmail, address.mailbox != nil
+            let address = user.invitationAddress(at: self.cluster.clock.time),
+            address.mailbox != nil
         else { return nil }
         return try await self.config().sendsMail ? address : nil
     }

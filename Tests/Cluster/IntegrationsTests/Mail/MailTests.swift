@@ -92,6 +92,19 @@ import Testing
         }
     }
 
+    @Test func `a reset isn't mailed to an address that has just changed`() throws {
+        try MailFixture.run { world in
+            let change: JSONValue = ["email": .text(MailFixture.unused)]
+            expectTrue(try await world.ben.request("PATCH me", change).isSuccess)
+            // This confirms the address, as the link in a mail to it would.
+            try await world.ada.expect(204, "PATCH users/ben", change)
+            try await world.ada.expect(201, "POST users/ben/invitation").has(["mailed_to": .null])
+            try await world.ada.wait(.seconds(5))
+            expectTrue(
+                !world.subjects(to: MailFixture.unused).contains { $0.contains("invitation") })
+        }
+    }
+
     @Test func `an invitation is mailed, and its two links work once`() throws {
         try MailFixture.run { world in
             let cleo: JSONValue = ["username": "cleo", "email": .text(MailFixture.unused)]

@@ -32,6 +32,11 @@ import Wire
         }
         let before = user
         self.changes.apply(to: &user)
+        if user.email != before.email, !self.changes.confirmsEmail,
+            try entry.view.clusterVersion() >= .release04
+        {
+            user.emailChanged = entry.now
+        }
         if user != before { try entry.set(user) }
         // A confirmed address can reset the password, so the former one is told that it is
         // replaced.

@@ -38,7 +38,9 @@ import Wire
         user.invitation = Invitation(
             token: self.token, expires: entry.now + .seconds(Int64(self.lifetimeSeconds)))
         try entry.set(user)
-        try entry.outbox.queue(.token(.invitation), for: user)
+        if user.invitationAddress(at: entry.now) != nil {
+            try entry.outbox.queue(.token(.invitation), for: user)
+        }
         // Also reset two-factor authentication, for users who have lost their authenticator.
         try entry.set(nil, of: self.name)
         return .userInvited
