@@ -201,7 +201,8 @@ package final class ClusterClient: Sendable {
         if self.isWaitingForUpgrade { throw .unavailable(Self.upgradeAdvice) }
     }
 
-    /// Calls `act` whenever a node joins, leaves or changes state. Call this once, before `start`.
+    /// Calls `act` whenever a node joins, leaves or changes state, or the cluster's version rises.
+    /// Call this once, before `start`.
     package func onNodesChange(_ act: @escaping @Sendable ([NodeRecord]) -> Void) {
         self.state.withLock { $0.nodesChanged = act }
     }
@@ -352,6 +353,7 @@ package final class ClusterClient: Sendable {
                 state.backup = backup
             }
             let versions = tables.versions ?? VersionTable()
+            let isRaised = state.versions.map { versions.current > $0.current } ?? false
             if versions.revision >= state.versions?.revision ?? 0 { state.versions = versions }
             state.isRestoring = tables.isRestoring
             state.acmeRevision = tables.acmeRevision
@@ -368,7 +370,7 @@ package final class ClusterClient: Sendable {
             let standbys = state.nodes.filter { $0.roles.contains(.meta) && !$0.isRemoved }
             state.routes.metaNodesChanged(
                 to: voters.filter(known.contains).sorted(), standbys: standbys.map(\.id))
-            return nodesAreNewer ? state.nodesChanged : nil
+            return nodesAreNewer || isRaised ? state.nodesChanged : nil
         }
         notify?(self.nodes)
     }

@@ -9,6 +9,7 @@
 import Catalog
 import ClusterClient
 import Cryptography
+import HTTPSyntax
 import HTTPTransport
 import IORuntime
 import Mail
@@ -37,13 +38,17 @@ package final class Integrations: MetaPlugin {
     let signOns = SignOnCalls()
     /// Whether the duties that others would notice stay off, as in a copy of the cluster.
     private let isPaused: Bool
+    /// The public addresses of this machine.
+    private let publicHosts: [String]
     private let network: OutboundNetwork
     private let runningTests = Atomic(0)
 
     package init(
         publicURL: String? = nil, network: OutboundNetwork = OutboundNetwork(),
-        mail: (any MailTransport)? = nil, isPaused: Bool = false
+        mail: (any MailTransport)? = nil, isPaused: Bool = false,
+        publicHosts: [String] = []
     ) {
+        self.publicHosts = publicHosts
         self.isPaused = isPaused
         self.mail = mail
         self.publicURL = publicURL
@@ -61,8 +66,17 @@ package final class Integrations: MetaPlugin {
             try meta.secrets.masterKeys.unwrap(
                 $0, context: MetaSecrets.Context.of(.config(section.name)))
         }
+        let nodes = meta.cluster.nodes.filter { !$0.isRemoved }
+        var policy = config.outboundPolicy(nodes: nodes)
+        // Any user chooses a webhook's address. An administrator's mail server or identity provider
+        // often shares a machine or a proxy with the cluster.
+        if section.name == ConfigSection.webhooks.name {
+            let urls = [self.publicURL].compactMap { $0 } + nodes.compactMap { $0.cacheSite?.url }
+            policy.nodeHosts += self.publicHosts + nodes.flatMap(\.publicHosts)
+            policy.nodeHosts += urls.compactMap { HTTPURL($0)?.host }
+        }
         let outbound = OutboundClient(
-            self.network, policy: config.outboundPolicy(nodes: meta.cluster.nodes),
+            self.network, policy: policy,
             in: meta.environment, loop: meta.environment.loopRoles.background)
         return UnlockedConfig(
             values: config[section],

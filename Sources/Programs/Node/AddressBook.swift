@@ -64,13 +64,16 @@ struct AddressBook: Sendable {
     func advertise(to cluster: ClusterClient) async {
         let (node, address) = (self.configuration.node, self.configuration.address.description)
         let bootID = self.configuration.bootID
+        let isRecorded = cluster.versions?.current ?? .first >= .release04
+        let hosts = isRecorded ? self.configuration.publicHosts : []
         while let own = cluster.nodes.first(where: { $0.id == node }),
-            own.address != address || own.bootID != bootID
+            own.address != address || own.bootID != bootID || own.publicHosts != hosts
         {
             let deadline = self.environment.now + cluster.settings.callTimeout
             do {
                 let outcome = try await cluster.submitIdempotent(
-                    SetNodeAddress(address, of: node, bootID: bootID), deadline: deadline)
+                    SetNodeAddress(address, of: node, bootID: bootID, publicHosts: hosts),
+                    deadline: deadline)
                 guard outcome == .nodeAddressSet else {
                     return self.logger.error(
                         "the cluster refused this node's address", ["address": address])

@@ -1,4 +1,5 @@
 import Catalog
+import HTTPTransport
 import IORuntime
 import Primitives
 import Signing
@@ -31,6 +32,8 @@ package struct AddressSettings: Equatable, Sendable {
     var zone: String?
     var machineName: String?
     var kernelBootID: String?
+    /// The addresses of the machine's network interfaces.
+    package var interfaces: [[UInt8]] = []
 
     /// What the nodes of one machine have in common. Set it to the kernel's boot ID.
     package var bootID: String? {
@@ -47,6 +50,8 @@ package struct AddressSettings: Equatable, Sendable {
     package func applied(to stored: NodeConfiguration, machine: String) -> NodeConfiguration {
         var configuration = stored
         configuration.bootID = self.bootID
+        configuration.publicHosts = self.interfaces.compactMap { IPAddress(bytes: $0) }
+            .filter(OutboundPolicy.isPublic).prefix(NodeRecord.maxPublicHosts).map(\.description)
         configuration.https = self.https.applied(to: stored.https)
         configuration.peer = self.peer.applied(to: stored.peer)
         configuration.edge = self.http.applied(to: stored.edge)

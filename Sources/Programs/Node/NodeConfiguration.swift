@@ -43,6 +43,8 @@ import Primitives
     package var fork: Fork?
     /// The ID of the running kernel. It is not stored.
     package var bootID: String?
+    /// The public addresses of the machine's network interfaces. They are not stored.
+    package var publicHosts: [String] = []
 
     /// The address at which the other nodes dial this one.
     package var address: SocketAddress { self.peers[self.node] ?? self.peer.local }

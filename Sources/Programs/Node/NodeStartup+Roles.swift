@@ -59,7 +59,8 @@ extension NodeStartup {
         settings.searchIndexBytes = self.options.searchIndexBytes
         let integrations = Integrations(
             publicURL: self.options.edge.publicURL?.description, network: self.security.outbound,
-            mail: self.mail, isPaused: self.isPausedFork)
+            mail: self.mail, isPaused: self.isPausedFork,
+            publicHosts: self.configuration.publicHosts)
         do throws(MetaError) {
             return try await MetaNode.open(
                 settings, in: self.environment, loop: self.loop, stores: self.stores,

@@ -64,6 +64,7 @@ struct ServerCommand {
         var options = NodeOptions(
             identityDirectory: InitCommand.absolute(identity), dataDirectory: data)
         options.addresses.bootID = ProgramEnvironment.bootID
+        options.addresses.interfaces = ProgramEnvironment.interfaceAddresses
         options.commit = buildCommit
         options.memory.available = ProgramEnvironment.memory
         try options.read(sources)

@@ -51,6 +51,24 @@ public enum ProgramEnvironment {
             .lowercased()
     }
 
+    /// The IP addresses of the machine's network interfaces, as bytes.
+    public static var interfaceAddresses: [[UInt8]] {
+        var list: UnsafeMutablePointer<ifaddrs>?
+        guard getifaddrs(&list) == 0, let first = list else { return [] }
+        defer { freeifaddrs(first) }
+        return sequence(first: first) { $0.pointee.ifa_next }.compactMap { interface in
+            guard let address = interface.pointee.ifa_addr else { return nil }
+            let raw = UnsafeRawPointer(address)
+            switch Int32(address.pointee.sa_family) {
+            case AF_INET:
+                return withUnsafeBytes(of: raw.load(as: sockaddr_in.self).sin_addr, Array.init)
+            case AF_INET6:
+                return withUnsafeBytes(of: raw.load(as: sockaddr_in6.self).sin6_addr, Array.init)
+            default: return nil
+            }
+        }
+    }
+
     /// The ID of the running kernel, which all containers of a machine share.
     public static var bootID: String? { Self.kernelText("/proc/sys/kernel/random/boot_id") }
 

@@ -5,6 +5,7 @@ import Wire
 /// A node's row in group 0.
 @Wire public struct NodeRecord: WireMessage, Equatable {
     public static let bootIDBytes = 64
+    public static let maxPublicHosts = 32
     /// No kernel's boot ID begins with this, and `hasNamedZone` is false for a zone that does.
     private static let machinePrefix = "node-"
     public static let maxPause: Duration = .seconds(7 * 86_400)
@@ -25,6 +26,8 @@ import Wire
     public internal(set) var pausedUntil: Timestamp?
     /// Whether writes have stopped waiting for this store's zone.
     public internal(set) var isZoneDown = false
+    /// The public addresses that the node's machine had at its start, which webhooks may not call.
+    @Limit(Self.maxPublicHosts, 45) public internal(set) var publicHosts: [String] = []
 
     public var id: NodeID { self.descriptor.id }
 

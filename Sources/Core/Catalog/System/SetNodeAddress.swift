@@ -11,6 +11,7 @@ import Wire
     @Label("_") @Limit(CatalogLimits.addressBytes) public let address: String
     @Label("of") public let node: NodeID
     @Limit(NodeRecord.bootIDBytes) public private(set) var bootID: String?
+    @Limit(NodeRecord.maxPublicHosts, 45) public private(set) var publicHosts: [String] = []
 
     public enum Outcome: UInt8, CommandOutcome {
         case nodeAddressSet = 150
@@ -24,11 +25,10 @@ import Wire
         guard self.isAddressValid, var record = try entry.view.node(self.node), record.isPeer else {
             return .nodeAddressRefused
         }
-        guard record.address != self.address || record.bootID != self.bootID else {
-            return .nodeAddressSet
-        }
+        let before = record
         (record.address, record.bootID) = (self.address, self.bootID)
-        try entry.system.setNodes([record])
+        record.publicHosts = self.publicHosts
+        if record != before { try entry.system.setNodes([record]) }
         return .nodeAddressSet
     }
 

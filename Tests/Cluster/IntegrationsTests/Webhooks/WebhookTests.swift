@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Cryptography
 import Formats
 import HTTPSyntax
@@ -135,6 +136,25 @@ import Testing
             ] {
                 try await ben.expect(400, "POST webhooks", ["folder_id": "ben:1", "url": "\(url)"])
             }
+        }
+    }
+
+    @Test func `a webhook doesn't reach a node at an address that its peers don't use`() throws {
+        try APIClient.run(nodeCount: 3) { _, ben in
+            let (testbed, receiver) = (ben.testbed, try await ben.receiver())
+            let id = try await ben.addWebhook(on: "ben:1").string("id")
+            try await ben.expect(200, "POST webhooks/\(id)/test").has(["status": 204])
+            // While it is down, the node doesn't correct its record.
+            let node = try #require(try testbed.node(0).cluster.nodes.last)
+            testbed[2].crash()
+            let set = SetNodeAddress(
+                node.address, of: node.id, publicHosts: [receiver.machine.host])
+            try await ben.wait(.seconds(10))
+            _ = try await testbed.submit(AnyCommand(set), in: .system)
+            try await ben.wait(.seconds(10))
+            let refused = try await ben.expect(200, "POST webhooks/\(id)/test")
+            expectTrue(refused.string("detail").contains("that of a node"))
+            expectEqual(receiver.requests.count, 1)
         }
     }
 
