@@ -2696,7 +2696,7 @@ paths:
     post:
       summary: Send a link by email
       description: >-
-        Each address gets its own message, and is recorded in the drive's audit log as linkMailed. Beyond 50 addresses
+        Each address gets its own message, and is recorded in the drive's audit log as linkMailed. Beyond 250 addresses
         in a day, the response is 409 with the type `too-many`, and none is sent.
       requestBody:
         required: true

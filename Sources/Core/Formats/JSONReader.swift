@@ -13,6 +13,13 @@ extension JSONValue {
         guard let value = reader.readValue(depth: 0), reader.isAtEnd else { return nil }
         self = value
     }
+
+    /// Returns the limit that makes `init` refuse a document, or `nil` if it has another reason.
+    public static func exceededLimit(in document: [UInt8], maxValues: Int) -> String? {
+        var reader = JSONReader(bytes: document, maxValues: maxValues, isStored: false)
+        _ = reader.readValue(depth: 0)
+        return reader.exceededLimit
+    }
 }
 
 private struct JSONReader {
@@ -26,6 +33,7 @@ private struct JSONReader {
     private let isStored: Bool
     private var position = 0
     private var valueCount = 0
+    private(set) var exceededLimit: String?
 
     init(bytes: [UInt8], maxValues: Int, isStored: Bool) {
         self.bytes = bytes
@@ -43,9 +51,9 @@ private struct JSONReader {
     mutating func readValue(depth: Int) -> JSONValue? {
         self.skipWhitespace()
         self.valueCount += 1
-        guard depth < Self.depthLimit, self.valueCount <= self.maxValues,
-            self.position < self.bytes.count
-        else { return nil }
+        if depth >= Self.depthLimit { self.exceededLimit = "\(Self.depthLimit) levels" }
+        if self.valueCount > self.maxValues { self.exceededLimit = "\(self.maxValues) values" }
+        guard self.exceededLimit == nil, self.position < self.bytes.count else { return nil }
         switch self.bytes[self.position] {
         case UInt8(ascii: "{"): return self.readObject(depth: depth)
         case UInt8(ascii: "["): return self.readArray(depth: depth)

@@ -291,6 +291,9 @@ extension ObjectKey {
     }
 
     fileprivate func newFilePath() throws -> ItemPath {
+        guard self.utf8.count(where: { $0 == UInt8(ascii: "/") }) < CatalogLimits.itemDepth else {
+            throw DriveObjectError.unusablePath(DriveRefusal.tooDeep.description)
+        }
         guard !self.isFolder, let path = ItemPath(key: self) else {
             throw DriveObjectError.unusablePath(
                 "path components must not be empty, . or .., contain control characters, "
@@ -358,7 +361,8 @@ extension DriveRefusal {
             DriveObjectError.unusablePath(self.description)
         case .insideItself, .isRoot, .notDeleted, .isOwner, .limitReached, .noSuchLock,
             .outsideHistory, .tooManyChanges, .rewindInProgress,
-            .contentMismatch, .fenced:
+            .contentMismatch, .fenced, .tooManyGrants, .tooManyLinks, .tooManyUploads,
+            .tooManyLocks, .tooManyHolders:
             AccessError.broken("unexpected refusal from the drive: \(self)")
         }
     }

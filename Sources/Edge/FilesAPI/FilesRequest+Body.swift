@@ -65,6 +65,9 @@ extension FilesRequest {
 
     static func members(of bytes: [UInt8]) throws -> [JSONValue.Member] {
         guard case .object(let members)? = JSONValue(bytes, maxValues: Self.maxValues) else {
+            if let limit = JSONValue.exceededLimit(in: bytes, maxValues: Self.maxValues) {
+                throw Refusal.invalid("body", "The body can have at most \(limit)")
+            }
             throw Refusal.invalid(
                 "body",
                 "The body must be a JSON object that repeats no field, in \(OutsideText.rule)")

@@ -4,12 +4,13 @@ import ObjectAccess
 /// The body of a request, without its HTTP framing and content coding.
 package final class ExchangeBody: BodySource {
     private let exchange: APIExchange
+    private let limitBytes: UInt64
     private var remainingBytes: UInt64
 
     /// - Parameter limitBytes: The maximum size. Reading beyond it throws.
     package init(_ exchange: APIExchange, limitBytes: UInt64 = .max) {
         self.exchange = exchange
-        self.remainingBytes = limitBytes
+        (self.limitBytes, self.remainingBytes) = (limitBytes, limitBytes)
     }
 
     package func next(upTo limit: Int) async throws -> [UInt8] {
@@ -43,7 +44,9 @@ package final class ExchangeBody: BodySource {
     }
 
     private func take(_ count: Int) throws {
-        guard UInt64(count) <= self.remainingBytes else { throw Refusal(.bodyTooLarge) }
+        guard UInt64(count) <= self.remainingBytes else {
+            throw Refusal.tooLarge(limitBytes: self.limitBytes)
+        }
         self.remainingBytes -= UInt64(count)
     }
 }

@@ -199,7 +199,7 @@ package final class SignedURLAPI: EdgeAPI {
         }
         let limitBytes = policy.bodyLimitBytes ?? .max
         if let length = head.contentLength, length > limitBytes {
-            throw Refusal(.bodyTooLarge)
+            throw Refusal.tooLarge(limitBytes: limitBytes)
         }
         let body = ExchangeBody(exchange, limitBytes: limitBytes)
         let options = try PutOptions(head)

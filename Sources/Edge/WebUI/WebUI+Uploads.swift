@@ -215,7 +215,7 @@ extension WebUI {
         case .forbidden: return Refusal(.role)
         case .quotaExceeded, .trashFull, .tooManyFiles, .changeQuotaExceeded: return noSpace
         case .noSuchUpload: return Self.noSuchUpload
-        case .limitReached:
+        case .limitReached, .tooManyUploads:
             return Refusal(
                 .conflict, code: "limit-reached",
                 "Too many uploads are unfinished. Send the file in a form")

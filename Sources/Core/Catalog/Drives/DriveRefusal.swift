@@ -22,7 +22,8 @@ public enum DriveRefusal: UInt8, Error, CaseIterable, WireMessage {
     case forbidden = 12
     /// The recipient of a grant owns the drive.
     case isOwner = 13
-    /// A limit on grants, links, open uploads or files per log entry was reached.
+    /// A command was too large. Before the cluster has the version for them, this also stands for
+    /// the limits from `tooManyGrants` on.
     case limitReached = 14
     /// Trash and old versions fill their allowance, and too little of them can be evicted yet.
     case trashFull = 15
@@ -46,6 +47,12 @@ public enum DriveRefusal: UInt8, Error, CaseIterable, WireMessage {
     case tooManyFiles = 238
     /// The drive or link has used up the changes that the `ItemQuota` allows for now.
     case changeQuotaExceeded = 239
+    case tooManyGrants = 245
+    case tooManyLinks = 246
+    case tooManyUploads = 247
+    case tooManyLocks = 248
+    /// The item has as many shared locks as it can.
+    case tooManyHolders = 249
 }
 
 extension DriveRefusal: CustomStringConvertible {
@@ -63,19 +70,26 @@ extension DriveRefusal: CustomStringConvertible {
         case .quotaExceeded:
             "This drive is out of space. Delete some files, or ask an administrator for more space"
         case .tooManyFiles:
-            "There are too many files and folders for this quota. Delete some, or ask an "
-                + "administrator for more space"
+            "A quota allows one file or folder for every \(ItemWeight.bytesPerItem >> 10) KiB, and a "
+                + "link can add a tenth of them. Delete some, or ask an administrator for more space"
         case .changeQuotaExceeded:
-            "There have been too many changes for this quota. Try again tomorrow, or ask an "
-                + "administrator for more space"
+            "This drive has had more changes than its quota allows: \(ItemQuota.changesPerItem) for "
+                + "every \(ItemWeight.bytesPerItem >> 10) KiB in 90 days. Try again tomorrow, or ask "
+                + "an administrator for more space"
         case .isRoot: "You can't move or delete the drive itself"
         case .notDeleted: "Only items in the trash can be permanently deleted"
         case .noSuchUpload: "This upload has expired or was canceled. Upload the file again"
         case .forbidden: "You don't have permission to do this. Ask the owner for access"
         case .isOwner: "This user already owns the drive"
         case .limitReached:
-            "There are too many shares, links, locks or unfinished uploads. Remove some and try "
-                + "again"
+            "This would exceed a limit on shares, links, locks, unfinished uploads, or the size of "
+                + "one change. Remove some, or change fewer items at once"
+        case .tooManyGrants: Self.perItem(CatalogLimits.grantsPerItem, "shares")
+        case .tooManyLinks: Self.perItem(CatalogLimits.linksPerItem, "links")
+        case .tooManyUploads: Self.perUser("unfinished uploads") + ". Finish or cancel some"
+        case .tooManyLocks: Self.perUser("locks") + ". Close or unlock some files"
+        case .tooManyHolders:
+            "An item can have at most \(CatalogLimits.locksPerItem) shared locks. Try again later"
         case .trashFull:
             "There's no space left for deleted files and old versions. Empty the trash or delete "
                 + "old versions"
@@ -84,7 +98,8 @@ extension DriveRefusal: CustomStringConvertible {
         case .outsideHistory:
             "Choose a time whose versions are still kept, in the last 90 days, after the folder "
                 + "was created and you got access"
-        case .tooManyChanges: "This folder is too large to rewind. Rewind its subfolders one by one"
+        case .tooManyChanges:
+            "A rewind can change at most \(RewindPlan.maxItems) items. Rewind subfolders one by one"
         case .rewindInProgress: "You have another rewind in progress. Wait for it to finish"
         case .locked:
             "This item, its folder or something in it is locked. Try again later, or ask a "
@@ -95,5 +110,15 @@ extension DriveRefusal: CustomStringConvertible {
             "A file's media type can have at most \(CatalogLimits.mediaTypeBytes) bytes"
         case .noSuchLock: "This lock has expired, or doesn't apply to this item"
         }
+    }
+
+    private static func perItem(_ limit: Int, _ things: String) -> String {
+        "An item can have at most \(limit) \(things), and only its owner can create more than half "
+            + "of those that are left. Remove some first"
+    }
+
+    private static func perUser(_ things: String) -> String {
+        "A drive's owner can have \(CatalogLimits.claimsPerOwner) \(things) in it, and another user "
+            + "up to \(CatalogLimits.claimsPerUser), or fewer while many have some"
     }
 }

@@ -64,7 +64,8 @@ package enum AccountError: Error, Equatable, Sendable, CustomStringConvertible {
         case .mailOff: "This server isn't set up to send email. Ask your administrator"
         case .tooMuchMail:
             "That is too much email for one day. You can send links to "
-                + "\(MailContent.linksPerDay) addresses, and ask for 10 confirmations"
+                + "\(MailContent.linksPerDay) addresses, 50 at a time, and ask for 10 "
+                + "confirmations"
         case .noSuchKey: "You have no such access key"
         case .tooManyKeys(let limit): "You already have \(limit) access keys. Delete one first"
         case .noSuchWebhook: "There is no such webhook"

@@ -29,7 +29,9 @@ struct BatchBody {
             limitBytes: Self.documentLimitBytes + 1 + Self.contentLimitBytes)
         let line = bytes.prefix { $0 != UInt8(ascii: "\n") }
         self.content = bytes.dropFirst(line.count + 1)
-        guard line.count <= Self.documentLimitBytes else { throw Refusal(.bodyTooLarge) }
+        guard line.count <= Self.documentLimitBytes else {
+            throw Refusal.tooLarge("batch's list", limitBytes: UInt64(Self.documentLimitBytes))
+        }
         try await request.exchange.memory.reserve(forDocumentOf: line.count)
         self.document = try await request.drives.environment.process(Array(line)) {
             try FilesRequest.decode(FilesRequest.members(of: $0))
@@ -39,7 +41,9 @@ struct BatchBody {
     /// Returns the rest of the body, which must consist of files with these sizes.
     func contents(ofSizes sizes: [Int]) throws -> [[UInt8]] {
         let total = sizes.reduce(0, +)
-        guard total <= Self.contentLimitBytes else { throw Refusal(.bodyTooLarge) }
+        guard total <= Self.contentLimitBytes else {
+            throw Refusal.tooLarge("batch's content", limitBytes: UInt64(Self.contentLimitBytes))
+        }
         guard total == self.content.count else {
             throw Refusal.invalid(
                 "size", "The sizes don't add up to the number of bytes after the JSON line")

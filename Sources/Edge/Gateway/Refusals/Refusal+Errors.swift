@@ -99,7 +99,9 @@ extension Refusal {
             case .tooManyChanges: (.conflict, "too-many-changes")
             case .rewindInProgress: (.conflict, "rewind-in-progress")
             case .isOwner: (.conflict, "is-owner")
-            case .limitReached: (.conflict, "too-many")
+            case .limitReached, .tooManyGrants, .tooManyLinks, .tooManyUploads, .tooManyLocks,
+                .tooManyHolders:
+                (.conflict, "too-many")
             case .quotaExceeded, .tooManyFiles, .changeQuotaExceeded:
                 (.insufficientStorage, "quota-exceeded")
             case .trashFull: (.insufficientStorage, "trash-full")
@@ -161,9 +163,7 @@ extension Refusal {
         case .bodyMismatch(.md5), .bodyMismatch(.crc32), .bodyMismatch(.crc32c):
             self.init(.wrongDigest)
         case .bodyIncomplete: self.init(.incompleteBody)
-        case .bodyTooLarge(let limitBytes):
-            self.init(.bodyTooLarge)
-            self.details = [Detail("MaxSizeAllowed", "\(limitBytes)")]
+        case .bodyTooLarge(let limitBytes): self = .tooLarge(limitBytes: limitBytes)
         case .exceedsLimit(let reason):
             self.init(.invalidRequest, "The request exceeds a limit: \(reason)")
         case .unavailable(let reason): self.init(.unavailable, cause: reason)
@@ -191,6 +191,14 @@ extension Refusal {
         case .connection(let reason): self.init(.bodyTooSlow, cause: reason)
         case .revoked(let denial): self.init(denial, "Access was revoked during the upload")
         }
+    }
+
+    /// 400, for a body or a part of it that exceeds a limit.
+    package static func tooLarge(_ what: String = "request's body", limitBytes: UInt64) -> Refusal {
+        var refusal = Refusal(
+            .bodyTooLarge, "This \(what) can have at most \(limitBytes) bytes. Send less at once")
+        refusal.details = [Detail("MaxSizeAllowed", "\(limitBytes)")]
+        return refusal
     }
 
     /// 415, for an upload to a drive that has a `Content-Encoding` (RFC 9110 §15.5.16).

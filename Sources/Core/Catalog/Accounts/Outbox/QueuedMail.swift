@@ -37,7 +37,7 @@ import Wire
 
     static let maxTextBytes = 256
     /// How many addresses a user may send share links to in a day.
-    public static let linksPerDay: UInt32 = 50
+    public static let linksPerDay: UInt32 = 250
 
     /// What the user can turn this mail off with, if anything.
     public var topic: MailTopic? {

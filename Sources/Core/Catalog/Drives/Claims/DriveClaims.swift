@@ -22,23 +22,26 @@ struct DriveClaims {
     ) throws {
         let tree = self.tree
         let total = kind == .lock ? tree.drive.lockCount : tree.drive.uploadCount
+        var refusal: DriveRefusal {
+            get throws { try self.refusal(kind == .lock ? .tooManyLocks : .tooManyUploads) }
+        }
         func isAtLimit(_ limit: Int, _ prefix: [UInt8] = []) throws -> Bool {
             guard total >= limit else { return false }
             let rows = kind.rows(of: user, in: tree.name, startingWith: prefix)
             return try tree.entry.view.collect(rows, limit: limit) { $0.key }.count >= limit
         }
-        guard total < CatalogLimits.claimsPerDrive else { throw DriveRefusal.limitReached }
+        guard total < CatalogLimits.claimsPerDrive else { throw try refusal }
         if PlantedBug.ignoreTenants.isPlanted {
-            guard total < CatalogLimits.claimsPerOwner else { throw DriveRefusal.limitReached }
+            guard total < CatalogLimits.claimsPerOwner else { throw try refusal }
         } else if user.owner == tree.owner, kind != .linkUpload {
-            if try isAtLimit(CatalogLimits.claimsPerOwner) { throw DriveRefusal.limitReached }
+            if try isAtLimit(CatalogLimits.claimsPerOwner) { throw try refusal }
         } else {
             let free = CatalogLimits.claimsPerDrive - CatalogLimits.claimsPerOwner - total
             let limit = min(CatalogLimits.claimsPerUser, free / 8)
             if kind == .linkUpload, try isAtLimit(limit / 2, link) {
                 try self.evictUpload(of: user, startingWith: link, for: divisions)
             } else if try isAtLimit(limit) {
-                guard kind == .linkUpload else { throw DriveRefusal.limitReached }
+                guard kind == .linkUpload else { throw try refusal }
                 try self.evictUpload(of: user, startingWith: [], for: divisions)
             }
         }
@@ -49,7 +52,7 @@ struct DriveClaims {
     ///
     /// `FileUpload.Plan.divisions` is an upload's path in `FairnessTree`.
     ///
-    /// - Throws: `.limitReached` unless that division has at least two more than the sender's own,
+    /// - Throws: `.tooManyUploads` unless that division has at least two more than the sender's own,
     ///   or the sender's has none and the upload has less than a part.
     private func evictUpload(
         of user: UserName, startingWith link: [UInt8], for sender: [UInt64]
@@ -75,17 +78,25 @@ struct DriveClaims {
         let victims = tree.victims(for: path(sender)) {
             uploads[$0].bytes < uploads[$0].plan.partBytes
         }
-        guard let emptiest = victims.last else { throw DriveRefusal.limitReached }
+        guard let emptiest = victims.last else { throw try self.refusal(.tooManyUploads) }
         try entry.uploads.abort(UploadName(bucket: drive, id: uploads[emptiest].id))
     }
 
-    /// Checks that a user may add to an item's grants or links. Only the owner may take more than
-    /// half of what the others have left.
-    func admit(_ user: UserName, beside creators: [UserName], limit: Int) throws {
+    /// Checks that a user may add to an item's grants or links. Only the owner, or a manager of the
+    /// team, may take more than half of what the others have left.
+    func admit(_ user: UserName, beside creators: [UserName], limit: Int, or refusal: DriveRefusal)
+        throws
+    {
         // A user's own entries count twice. With a limit of 100 and 40 entries of others, the user
         // can have 30, which is half of the remaining 60.
-        let own = user.owner == self.tree.owner ? 0 : creators.count { $0 == user }
-        guard creators.count + own < limit else { throw DriveRefusal.limitReached }
+        let own =
+            self.tree.subject?.manages(self.tree.owner) == true ? 0 : creators.count { $0 == user }
+        guard creators.count + own < limit else { throw try self.refusal(refusal) }
+    }
+
+    /// Returns a limit's own refusal, unless an edge of the previous release may have to read it.
+    func refusal(_ own: DriveRefusal) throws(StoreError) -> DriveRefusal {
+        try self.tree.entry.view.clusterVersion() >= .release04 ? own : .limitReached
     }
 
     /// Returns the broadest reason why the subject has one of `roles` on an item, if there is one.

@@ -41,7 +41,7 @@ import Wire
             let grants = try entry.view.values(Tables.grants.prefix(self.drive, item.number))
             try tree.claims.admit(
                 self.subject.user, beside: grants.map(\.grantedBy),
-                limit: CatalogLimits.grantsPerItem)
+                limit: CatalogLimits.grantsPerItem, or: .tooManyGrants)
         }
         // A grant shows history from its start, which a change of role keeps. But an uploader could
         // see nothing, so their promotion starts anew, and reveals no earlier trash or versions.

@@ -127,7 +127,7 @@ extension ShareLink {
         let place = DriveItem(target.item.number, in: self.drive)
         try tree.claims.admit(
             self.subject.user, beside: entry.view.links(to: place).map(\.creator),
-            limit: CatalogLimits.linksPerItem)
+            limit: CatalogLimits.linksPerItem, or: .tooManyLinks)
         // The role needs no check here. Requests through the link act as its creator (see
         // `ShareLink.subject`), so it never grants more access than they have.
         let link = ShareLink(
