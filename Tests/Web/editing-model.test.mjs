@@ -8,7 +8,8 @@ import {Drive, DriveTab, charactersIn} from "./editing-drive.mjs";
 import {Tab, World} from "./editing-world.mjs";
 
 async function runHistory(seed) {
-    const world = new World("first\nsecond\nthird\n", seed);
+    // A long text's drafts refer to a snapshot.
+    const world = new World("first\nsecond\nthird\n" + (seed % 11 === 1 ? `${"long ".repeat(99)}\n`.repeat(34) : ""), seed);
     const hasOutsideWrites = seed % 3 !== 0;
     if (seed % 4 === 0) world.scanMilliseconds = [300, 1_500, 6_000][world.below(3)];
     world.hasSpaceForStates = seed % 5 !== 2;
