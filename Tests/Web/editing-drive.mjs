@@ -105,7 +105,7 @@ class File extends World {
     }
 
     /** Follows `conflict_of` in openapi.yaml. */
-    create(name, bytes, _, {base} = {}) {
+    create(_name, bytes, _encoding, {base} = {}) {
         const {folder, drive} = this;
         const end = base === "unknown" ? 0 : this.#ends.get(base) ?? Infinity;
         const isHidden = ([reader, since]) => end < Infinity && (reader === "visitor" || Math.max(since, this.arrived) > end);

@@ -44,7 +44,8 @@ def located_files(folder):
     run(*video, *tags, folder / "other.mkv")
     # This one is uploaded in parts.
     padding = random.Random(1).randbytes(9 << 20)
-    (folder / "long.mp4").write_bytes((folder / "drone.mp4").read_bytes() + struct.pack(">I4s", len(padding) + 8, b"mdat") + padding)
+    padding = struct.pack(">I4s", len(padding) + 8, b"mdat") + padding
+    (folder / "long.mp4").write_bytes((folder / "drone.mp4").read_bytes() + padding)
     names = ["camera.jpg", "screen.png", "web.webp", "phone.heic", "live.mov", "drone.mp4", "long.mp4", "other.mkv"]
     return {name: (folder / name).read_bytes() for name in names}
 

@@ -224,7 +224,8 @@ def test_a_draft_becomes_a_copy_if_everyone_could_read_its_text(shared_file):
 def test_a_visitor_stays_with_a_file_whose_name_another_takes(shared_file, visit):
     file = shared_file(b"old")
     ada = file.edit(0)
-    guest = visit(file.owner.send("POST", f"files/{file.folder}/links", {"role": "editor"}, status=201)["url"], allow=EXPECTED_ERRORS)
+    url = file.owner.send("POST", f"files/{file.folder}/links", {"role": "editor"}, status=201)["url"]
+    guest = visit(url, allow=EXPECTED_ERRORS)
     guest.open("plan.txt")
     start_editing(guest)
     file.owner.send("PATCH", f"files/{file.id}", {"name": "2026.txt"})

@@ -137,7 +137,8 @@ def test_both_files_of_a_pair_are_downloaded_deleted_and_shared_with_a_notice_of
 def test_shared_copies_lose_their_location_and_are_deleted_with_their_photos(user, sign_in, tmp_path):
     files = located_files(tmp_path)
     for index, (name, content) in enumerate(files.items()):
-        user.send("PUT", f"content/{user.name}/trip/{name}?parents=true&modified_at=2015-01-01T12:{index:02}:00Z", content, status=201)
+        query = f"parents=true&modified_at=2015-01-01T12:{index:02}:00Z"
+        user.send("PUT", f"content/{user.name}/trip/{name}?{query}", content, status=201)
     ada = sign_in(user)
     ada.open("Photos")
     expect(ada.page.locator(".photo")).to_have_count(len(files))
