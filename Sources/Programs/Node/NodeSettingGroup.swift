@@ -126,7 +126,8 @@ package struct NodeSettingGroup: Sendable {
                 "Traffic per second for each address and session; 0 means unlimited."),
             .count(
                 "max-client-connections", 0...1_000_000, \.edge.http.maxConnectionsPerClient,
-                "Connections and HTTP/2 streams per non-loopback address; 0 means unlimited."
+                "Connections and HTTP/2 streams per non-loopback address, and as many for each "
+                    + "user there; 0 means unlimited."
             ).on([.edge, .cache]),
             .toggle(
                 "compression", \.access.isCompressing,

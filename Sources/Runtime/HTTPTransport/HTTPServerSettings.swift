@@ -27,8 +27,9 @@ public struct HTTPServerSettings: Sendable {
 
     /// The maximum connections over all loops. `ConnectionTable` says who gives way.
     public var connectionLimit = 10_000
-    /// The maximum connections from one `ClientNetwork`, or 0 for no limit. Loopback addresses are
-    /// exempt. A trusted proxy's connection counts for the client that it last served.
+    /// The maximum connections from one `ClientNetwork`, or 0 for no limit. Each user there may
+    /// have as many besides. Loopback addresses are exempt. A trusted proxy's connection counts for
+    /// the client that it last served.
     public var maxConnectionsPerClient = 1_000
     /// The maximum concurrent requests of an HTTP/2 connection. Each also counts as a connection
     /// for the two limits above, because it can hold as much memory as one.

@@ -47,8 +47,8 @@ def test_an_address_without_an_account_is_sent_a_link_until_the_daily_limit(node
     assert link["role"] == "viewer"
     assert link_in(smtp.take("eve@example.net", "plan.txt")) == user.send("POST", f"{links}/{link['id']}/reveal")["url"]
 
-    for batch in range(7):
-        user.send("POST", f"{links}/{link['id']}/mail", {"to": [f"{batch}.{n}@example.net" for n in range(7)]}, status=204)
+    for batch in range(83):
+        user.send("POST", f"{links}/{link['id']}/mail", {"to": [f"{batch}.{n}@example.net" for n in range(3)]}, status=204)
     visitor.share("zoe@example.net", "Can view")
     visitor.press("Send link")
     offer = visitor.page.get_by_role("dialog", name="Share by link")
@@ -57,7 +57,7 @@ def test_an_address_without_an_account_is_sent_a_link_until_the_daily_limit(node
     offer.get_by_role("button", name="Copy link").click()
     expect(visitor.text("Link copied")).to_be_visible()
     assert len(user.send("GET", links)["links"]) == 2
-    wait_for("the other mails have arrived", lambda: len(smtp.messages) == 49)
+    wait_for("the other mails have arrived", lambda: len(smtp.messages) == 249, seconds=120)
 
 
 def test_a_forgotten_password_is_reset_by_mail(node, smtp, visit):

@@ -19,7 +19,7 @@ import Testing
             case .oneSite: ("2001:db8:\(party):\(number)::1", "A: b")
             case .behindProxy: ("10.0.0.1", "X-Forwarded-For: 1.1.1.\(party)")
             case .oneUser: ("1.1.1.\(number)", "User: u\(party)")
-            case .sharedAddress: ("1.1.1.1", "User: u\(party)")
+            case .sharedAddress: ("1.1.1.1", "Link: l\(party)")
             }
         }
     }
@@ -27,6 +27,9 @@ import Testing
     private static let responder = Responding { request, exchange in
         let context = TenantContext(.user("nobody"), onIdentify: exchange.attributeConnection)
         if let user = request.head.headers.text("user") { context.identify(as: .user(user)) }
+        if let link = request.head.headers.text("link") {
+            context.identify(as: .anonymous(of: "u0", link: link, cacheNode: nil, address: ""))
+        }
         await context.run { await echo.respond(to: request, exchange) }
     }
 
@@ -62,6 +65,27 @@ import Testing
             for number in 6...20 { _ = try? await connect(number) }
             #expect(server.connectionCount == 6)
             for victim in victims { try await finish(victim) }
+        }
+    }
+
+    @Test(arguments: [(users: 10, kept: 20), (users: 1, kept: 4)])
+    func `the users of an office don't use up their address's connections`(users: Int, kept: Int)
+        throws
+    {
+        var settings = HTTPServerSettings()
+        settings.maxConnectionsPerClient = 2
+        try serve(Self.responder, settings: settings) { first, environment, server in
+            first.stream.close()
+            environment.clientHost = "1.1.1.1"
+            for number in 0..<20 {
+                let client = ScriptedClient(
+                    stream: try environment.connectNow(to: .init(host: "memory", port: 1001)))
+                let user = "User: u\(number % users)"
+                try? await client.send(
+                    "PUT /echo HTTP/1.1\r\nHost: a\r\n\(user)\r\nContent-Length: 1\r\n\r\n")
+                try await environment.memoryLoop.sleep(for: .milliseconds(1))
+            }
+            #expect(server.connectionCount == kept)
         }
     }
 

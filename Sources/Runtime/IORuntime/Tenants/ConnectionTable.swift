@@ -9,6 +9,13 @@ import Synchronization
 /// With a limit of 4, let Ada have three connections and Bob one. If Bob opens another, one of
 /// Ada's is closed. If Ada does, it is refused. A *division* is a part of a tenant; see `Tenant`.
 public final class ConnectionTable: Sendable {
+    /// What the limit per client applies to. A whole office may have one address, so each user
+    /// there has a limit of their own, and only their further connections count for the network.
+    fileprivate struct Client: Hashable {
+        let network: ClientNetwork
+        var user: Tenant?
+    }
+
     /// A connection or HTTP/2 stream. `@unchecked Sendable`: the table's lock guards the variables.
     public final class Entry: Equatable, @unchecked Sendable {
         public let stream: any ByteStream
@@ -18,7 +25,7 @@ public final class ConnectionTable: Sendable {
         public let isMultiplexed = Atomic(false)
         fileprivate let hasSocket: Bool
         /// Whom it counts for, or `nil` if it isn't in the table.
-        fileprivate var owner: (tenant: Tenant, client: ClientNetwork?)?
+        fileprivate var owner: (tenant: Tenant, client: Client?)?
         /// Orders the entries by when they got their owners.
         fileprivate var number: UInt64 = 0
         fileprivate var path: ArraySlice<String> {
@@ -72,10 +79,18 @@ public final class ConnectionTable: Sendable {
         var all: Pool
         var sockets: Pool
         let clientLimit: Int
-        var clients: [ClientNetwork: Pool] = [:]
+        var clients: [Client: Pool] = [:]
         var lastNumber: UInt64 = 0
 
-        mutating func move(_ entry: Entry, to owner: (Tenant, ClientNetwork?)?) {
+        func client(for tenant: Tenant, at network: ClientNetwork?) -> Client? {
+            guard let network else { return nil }
+            let own = Client(network: network, user: tenant)
+            let isOwn =
+                tenant.path.count == 1 && self.clients[own]?.entries.count ?? 0 < self.clientLimit
+            return isOwn ? own : Client(network: network)
+        }
+
+        mutating func move(_ entry: Entry, to owner: (Tenant, Client?)?) {
             // Each signed URL may have another tenant, which matters only to a ranking.
             let changesPools =
                 entry.owner == nil || owner == nil || entry.owner?.client != owner?.1
@@ -135,7 +150,7 @@ public final class ConnectionTable: Sendable {
     public func admit(_ entry: Entry, for tenant: Tenant, client: ClientNetwork? = nil) -> Bool {
         let losses = self.state.withLock { state in
             let isNew = entry.owner == nil
-            state.move(entry, to: (tenant, client))
+            state.move(entry, to: (tenant, state.client(for: tenant, at: client)))
             var losses: [(entry: Entry, tenant: Tenant)] = []
             while losses.last?.entry !== entry, let loser = state.excess(after: entry) {
                 losses.append((loser, loser.owner?.tenant ?? tenant))
@@ -159,7 +174,7 @@ public final class ConnectionTable: Sendable {
     public func attribute(_ entry: Entry, to tenant: Tenant) {
         self.state.withLock { state in
             guard let owner = entry.owner, owner.tenant != tenant else { return }
-            state.move(entry, to: (tenant, owner.client))
+            state.move(entry, to: (tenant, state.client(for: tenant, at: owner.client?.network)))
         }
     }
 
