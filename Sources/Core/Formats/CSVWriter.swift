@@ -4,28 +4,42 @@ public enum CSVWriter {
     /// full-width forms (OWASP, "CSV Injection").
     private static let formulaStarts = Array(
         "=+-@\t\r\n\u{ff1d}\u{ff0b}\u{ff0d}\u{ff20}".unicodeScalars)
+    /// The separators that spreadsheets offer, apart from the space.
+    private static let separators = Array(",;|\t\r\n".unicodeScalars)
 
-    /// Returns a record with its line end. Texts are quoted, and get a leading `'` if they could be
-    /// formulas. Anything but a text or a number is empty.
+    /// Returns a record with its line end. Texts are quoted, and get a `'` wherever a formula could
+    /// begin. Anything but a text or a number is empty.
     public static func record(_ values: [JSONValue]) -> [UInt8] {
         var bytes: [UInt8] = []
         for (index, value) in values.enumerated() {
             if index > 0 { bytes.append(UInt8(ascii: ",")) }
             if case .number(let number) = value { bytes += number.utf8 }
             guard let text = value.text else { continue }
-            let quote = UInt8(ascii: "\"")
-            bytes.append(quote)
-            if let first = text.unicodeScalars.first(where: { $0 != " " }),
-                Self.formulaStarts.contains(first)
-            {
-                bytes.append(UInt8(ascii: "'"))
-            }
-            for byte in text.utf8 {
-                if byte == quote { bytes.append(quote) }
-                bytes.append(byte)
-            }
-            bytes.append(quote)
+            bytes += ("\"" + Self.escaped(text) + "\"").utf8
         }
         return bytes + Array("\r\n".utf8)
+    }
+
+    /// Quotes protect nothing from a reader that splits at another separator: with semicolons,
+    /// `1,"a;=6*7;.txt"` has the cell `=6*7`. So a cell may begin after any separator or space, and
+    /// after any quotes that follow those.
+    private static func escaped(_ text: String) -> String {
+        let scalars = Array(text.unicodeScalars)
+        var result = String.UnicodeScalarView()
+        var (followsSeparator, followsSpace) = (true, false)
+        for (index, scalar) in scalars.enumerated() {
+            // The dash of `a - b` would be a cell by itself, which is no formula.
+            let isAlone = scalars.dropFirst(index + 1).first ?? " " == " "
+            if followsSeparator || followsSpace && !isAlone, Self.formulaStarts.contains(scalar) {
+                result.append("'")
+            }
+            result.append(scalar)
+            switch scalar {
+            case "\"": result.append(scalar)
+            case " ": followsSpace = true
+            case _: (followsSeparator, followsSpace) = (Self.separators.contains(scalar), false)
+            }
+        }
+        return String(result)
     }
 }

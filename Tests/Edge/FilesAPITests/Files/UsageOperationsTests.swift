@@ -104,7 +104,7 @@ import Testing
             _ = try await ben.link(file, ["label": " =HYPERLINK(\"x\",1)"])
             let csv = try await ben.get("drives/ben/usage/links?format=csv").text
             expectTrue(
-                csv.contains(#"=HYPERLINK(""x"",1)","ben",0,0"#) && csv.contains(",\"'"), csv)
+                csv.contains(#"'=HYPERLINK(""x"",1)","ben",0,0"#), csv)
         }
     }
 
