@@ -158,10 +158,10 @@ package struct SyncReport: Codable, Equatable, Sendable {
     /// Returns the folder's paragraph in `sync status`.
     package func text(_ folder: SyncedFolder) -> String {
         var lines = [self.headline]
-        if let time = self.verified.map(ListTime.text) {
+        if let time = self.verified.map(ListTime.zoned) {
             let isCurrent = self.state == .upToDate
             lines.append(
-                "\(isCurrent ? "verified equal since" : "last verified equal") \(time) UTC")
+                "\(isCurrent ? "verified equal since" : "last verified equal") \(time)")
         }
         lines += self.transfers.map {
             "\($0.isUpload ? "uploading" : "downloading") \($0.path): "
@@ -187,7 +187,7 @@ package struct SyncReport: Codable, Equatable, Sendable {
         ] {
             if let limit { lines.append("\(name) limit: \(TransferText.size(limit))/s") }
         }
-        if !self.recent.isEmpty { lines.append("recent changes (UTC):") }
+        if !self.recent.isEmpty { lines.append("recent changes:") }
         lines += self.recent.map { "  \(ListTime.text($0.time))  \($0.text)" }
         return (["\(self.folder) <-> \(self.remote)"] + lines.map { "  " + $0 })
             .map { TransferText.printable($0) + "\n" }.joined()

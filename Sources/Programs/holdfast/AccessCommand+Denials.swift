@@ -14,7 +14,7 @@ extension AccessCommand {
         for record in records {
             let time = ISOTime.text(record.time)
             let request =
-                "\(time) \(record.request) node \(record.node)"
+                "\(ListTime.exact(time)) \(record.request) node \(record.node)"
                 + (record.status == 0
                     ? ""
                     : ": \(record.status) for \(record.method) \(record.path) "

@@ -12,7 +12,7 @@ enum AuditCommand {
             Usage: holdfast audit [DRIVE] [--last N] [--json]
 
             Show the audit log of your drive, or of DRIVE, for the last 90 days, newest
-            first: time (UTC), user, what they did, IP address and session. Repeated reads
+            first: time, user, what they did, IP address and session. Repeated reads
             of a file within 10 seconds are shown once, with a count. Requires the
             manager role on the whole drive.
 

@@ -111,7 +111,7 @@ private final class ExportDisplay: Sendable {
             case .reading(let what): self.progress("reading \(what)", &state.nextProgress)
             case .reached(let group, let index, let time):
                 Results.write(
-                    "group \(group): entry \(index), \(ISOTime.textInSeconds(time))",
+                    "group \(group): entry \(index), \(ListTime.exact(ISOTime.textInSeconds(time)))",
                     json: [
                         "group": group.rawValue, "entry": index.rawValue,
                         "time": ISOTime.text(time),

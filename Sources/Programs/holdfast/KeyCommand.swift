@@ -296,7 +296,8 @@ extension KeyCommand {
         }
         for key in keys.accessKeys {
             let details = [
-                line(key).state, key.scope?.summary, line(key).expires.map { "until \($0)" },
+                line(key).state, key.scope?.summary,
+                line(key).expires.map { "until \(ListTime.exact($0))" },
             ]
             let text = TransferText.printable(details.compactMap { $0 }.joined(separator: ", "))
             OutputLine.write("\(key.id)  access key of \(key.owner), \(text)")

@@ -15,7 +15,7 @@ enum LinkCommand {
 
             \(Self.verbs.summaries)
 
-              --expires TIME     after 90s, 15m, or a date in UTC (default 1h, at most 7d)
+              --expires TIME     after 90s, 15m, or a date (default 1h, at most 7d)
               --starts DURATION  delay until the link becomes valid
               --method LIST      allowed methods: GET, PUT, DELETE (default GET)
               --prefix           allow everything in the folder KEY/; insert an object's
@@ -218,8 +218,8 @@ enum LinkCommand {
         let left = link.expirySeconds - now.seconds
         let remaining = left > 0 ? ", in \(TransferText.span(seconds: UInt64(left)))" : ""
         var rows = [["target", place], ["allows", verbs.joined(separator: ", ")]]
-        if let starts = link.starts { rows.append(["starts", starts]) }
-        rows.append(["expires", link.expires + remaining])
+        if let starts = link.starts { rows.append(["starts", ListTime.exact(starts)]) }
+        rows.append(["expires", ListTime.exact(link.expires) + remaining])
         if let network = link.network { rows.append(["network", network]) }
         if let limit = link.bodyLimitBytes { rows.append(["limit", "\(limit) bytes per upload"]) }
         if link.version != nil {

@@ -17,7 +17,7 @@ enum ListCommand {
             time and size. Keys that contain a further / are grouped into folders. With an
             access key and no PATH, list the buckets.
 
-              -l, --long         also print the time (UTC) and the size in bytes
+              -l, --long         also print the time and the size in bytes
               -lh, --human       print sizes such as 1.2 MB
               -R, --recursive    list the files in all subfolders
               -a, --all          no effect: names that start with a dot are always listed

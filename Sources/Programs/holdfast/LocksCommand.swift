@@ -10,8 +10,8 @@ enum LocksCommand {
         help: """
             \(Self.verbs.usage(of: "locks"))
 
-            List the locks on a file or folder in a drive, and on everything in it: expiry
-            (UTC), user and path. Office applications lock the files that they open over
+            List the locks on a file or folder in a drive, and on everything in it: expiry,
+            user and path. Office applications lock the files that they open over
             WebDAV. Nobody else can change, move or delete a locked file.
 
               --break            release these locks. Their holders may be unable to save.

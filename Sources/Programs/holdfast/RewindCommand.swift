@@ -18,10 +18,10 @@ enum RewindCommand {
             undoes it.
 
             Without --to, list the recent activity: for each burst of changes, the time just
-            before it (UTC), the number of changes, and who made them from which device.
+            before it, the number of changes, and who made them from which device.
             Without --yes, show what would change and what can't be restored.
 
-              --to TIME          a time from that list, '2026-12-24 18:00' (UTC),
+              --to TIME          a time from that list, '2026-12-24 18:00',
                                  yesterday (at 00:00), 'yesterday 18:00',
                                  2026-12-24T18:00:00+01:00, or an age such as 90m or 2d
               --yes              rewind. It continues on the server if you interrupt it
@@ -38,8 +38,8 @@ enum RewindCommand {
     private static func run(_ call: Invocation) async throws {
         let (options, now) = (call.options, call.environment.wallClock)
         let time = try options.pastTime("to", now: now).map { ISOTime.text($0) }
-        if let time, let text = options.value("to"), text != time {
-            ErrorLine.note("'\(text)' is \(time)")
+        if let time, let text = options.value("to"), text != ListTime.exact(time) {
+            ErrorLine.note("'\(text)' is \(ListTime.exact(time))")
         }
         let drives = try await call.drives()
         let folder = try await drives.file(named: call.operands.first ?? ".")
@@ -60,11 +60,13 @@ enum RewindCommand {
         }
         let isChanged = job.totalItems > 0
         if isChanged {
-            ErrorLine.note("to undo: holdfast rewind \(folder.id) --to \(undoTime) --yes")
+            ErrorLine.note(
+                "to undo: holdfast rewind \(folder.id) --to \(ListTime.exact(undoTime)) --yes")
         }
         try await drives.finish(job, about: folder.path)
         let path = TransferText.printable(folder.path)
-        OutputLine.write(isChanged ? "rewound \(path) to \(time)" : "nothing to rewind")
+        OutputLine.write(
+            isChanged ? "rewound \(path) to \(ListTime.exact(time))" : "nothing to rewind")
     }
 
     private static func show(_ recent: RewindActivityDocument) {
@@ -75,7 +77,7 @@ enum RewindCommand {
                 let items = action.count == 1 ? action.name : "\(action.count) items"
                 return "\(action.username)\(device) \(action.action) \(items)"
             }
-            let before = ISOTime.text(Timestamp(milliseconds: first - 1))
+            let before = ListTime.exact(ISOTime.text(Timestamp(milliseconds: first - 1)))
             return [before, "\(burst.changes)", actions.joined(separator: ", ")]
         }
         Terminal.write(ListedRows.text(rows), to: .output)

@@ -23,8 +23,8 @@ enum SearchCommand {
               --type LIST        file, folder, image, video, audio, pdf, document,
                                  spreadsheet, presentation, archive or other
               --after TIME, --before TIME
-                                 last changed: 2026-01-31 (UTC), 'yesterday 18:00' or 2d
-              -l, --long         also print the time (UTC), the size, the matching text,
+                                 last changed: 2026-01-31, 'yesterday 18:00' or 2d
+              -l, --long         also print the time, the size, the matching text,
                                  and the name of a shared item whose path is an ID
               --json             print one JSON object per line, with the fields id, path,
                                  name, isFolder, sizeBytes, lastModified and snippet

@@ -16,7 +16,7 @@ enum ShareCommand {
                    holdfast share accept|decline NAME|ID
 
             With only PATH, list who has access to a file or folder: user or link, role,
-            time (UTC), and the folder that grants it. A role on a folder applies to
+            time, and the folder that grants it. A role on a folder applies to
             everything in it. To share without an account, see holdfast help drives.
             What others share with you appears in your sync clients once you accept it.
 
@@ -25,7 +25,7 @@ enum ShareCommand {
                                    uploader  can add files to a folder, but not see it
                                    editor    can read, write, delete and restore
                                    manager   can also share and delete permanently
-              --expires TIME     revoke after 12h, 1w, the day 2027-01-31 (UTC), or never
+              --expires TIME     revoke after 12h, 1w, the day 2027-01-31, or never
               --with-me          list what is shared with you
               --by-me            list what you have shared
               --json             print one JSON object per line; see holdfast help json

@@ -48,7 +48,7 @@ private enum StatText {
                 ("folder", folder.path), ("name", folder.name), ("owner", folder.owner),
                 ("size", Self.size(folder.sizeBytes)),
                 ("files", "\(folder.fileCount)"), ("folders", "\(folder.folderCount)"),
-                ("modified", ListTime.text(folder.updated) + " UTC"), ("id", folder.id),
+                ("modified", ListTime.zoned(folder.updated)), ("id", folder.id),
             ])
         }
         return JSONLine.object([
@@ -92,7 +92,7 @@ private enum StatText {
         else { throw FileClientError.noSuchObject(path) }
         guard isJSON else {
             return Self.table([
-                ("bucket", found.name), ("created", ListTime.text(found.created) + " UTC"),
+                ("bucket", found.name), ("created", ListTime.zoned(found.created)),
             ])
         }
         return JSONLine.object(["bucket": found.name, "created": found.created])
@@ -103,7 +103,7 @@ private enum StatText {
         if path.home != .bucket { rows = [("file", path.description)] }
         rows += [
             ("size", Self.size(object.sizeBytes)),
-            ("modified", ListTime.text(object.lastModified) + " UTC"), ("etag", object.etag),
+            ("modified", ListTime.zoned(object.lastModified)), ("etag", object.etag),
         ]
         if let type = object.contentType { rows.append(("type", type)) }
         if let sha256 = object.sha256 { rows.append(("sha256", sha256)) }

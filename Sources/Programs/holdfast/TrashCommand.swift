@@ -11,7 +11,7 @@ enum TrashCommand {
             \(Self.verbs.usage(of: "trash"))
 
             List what was deleted from your drive, or from PATH, and is still kept, newest
-            first: time (UTC), user, size in bytes, ID and path.
+            first: time, user, size in bytes, ID and path.
 
             \(Self.verbs.summaries)
 

@@ -321,7 +321,7 @@ enum UserCommand {
         let isUnconfirmed = !user.email.isEmpty && !user.isEmailConfirmed
         return [
             user.name.text, TransferText.size(listed.usedBytes) + quota,
-            user.lastSignIn.map { String(ISOTime.text($0).prefix(10)) } ?? "-",
+            user.lastSignIn.map { String(ListTime.text(ISOTime.text($0)).prefix(10)) } ?? "-",
             flags.isEmpty ? "-" : flags.joined(separator: ","), user.displayName,
             user.email + (isUnconfirmed ? " (unconfirmed)" : ""),
         ]

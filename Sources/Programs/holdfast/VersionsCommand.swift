@@ -23,7 +23,7 @@ enum VersionsCommand {
     private static let verbs: [Verb] = [
         Verb(
             "[list]", "PATH [--json]",
-            help: "list versions, newest first: time (UTC), size, ID and key; * marks current "
+            help: "list versions, newest first: time, size, ID and key; * marks current "
                 + "versions. PATH is a file in a drive, or BUCKET[/PREFIX]", run: Self.list),
         Verb(
             "restore", "PATH [--version ID]",

@@ -15,7 +15,7 @@ class Shell:
 
     def __init__(self, cluster, home, name, password):
         self.cluster, self.home, self.name, self.password = cluster, home, name, password
-        self.env = {"HOME": str(home), "PATH": os.environ["PATH"]}
+        self.env = {"HOME": str(home), "PATH": os.environ["PATH"], "TZ": "UTC"}
         self.prefix = ()  # The command through which `attempt` runs the program.
         self.session_file = home / ".config/holdfast/session"
 

@@ -73,3 +73,14 @@ def test_commands_understand_the_same_times(ada, plan):
         ada.run("link", plan, "--expires", text)
     for text in "yesterday", "2 weeks ago":
         ada.stderr(USAGE, "link", plan, "--expires", text)
+
+
+def test_times_are_local_except_in_json(ada, plan):
+    tokyo = {"TZ": "JST-9"}
+    assert "is 2020-01-01T10:00:00.000+09:00" in ada.stderr(FAILED, "rewind", "--to", "2020-01-01 10:00", **tokyo)
+    assert "is 2020-01-01T19:00:00.000+09:00" in ada.stderr(FAILED, "rewind", "--to", "2020-01-01T10:00:00Z", **tokyo)
+    day = datetime.date.today() + datetime.timedelta(days=3)
+    ada.run("link", plan, "--expires", f"{day} 10:30:30", **tokyo)
+    assert f"expires {day} 10:30" in ada.run("links", **tokyo)
+    assert f"{day}T01:30" in ada.run("links", "--json", **tokyo)
+    assert "+09:00" in ada.run("stat", plan, **tokyo)

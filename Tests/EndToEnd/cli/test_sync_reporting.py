@@ -106,7 +106,7 @@ def test_the_status_covers_single_files_recent_changes_and_ignored_items(laptop)
     laptop.sync(status=FAILED)
     laptop.run("sync", "pause")
     assert states(laptop, "last") == ["unknown"]
-    assert re.search(r"recent changes \(UTC\):\n +20\S+ \S+  uploaded last\n", laptop.run("sync", "status"))
+    assert re.search(r"recent changes:\n +20\S+ \S+  uploaded last\n", laptop.run("sync", "status"))
 
 
 @pytest.mark.long

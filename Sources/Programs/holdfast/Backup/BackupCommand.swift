@@ -22,7 +22,7 @@ enum BackupCommand {
             \(Self.verbs.summaries)
 
               --dir DIR           the cluster's or the server's directory
-              --as-of TIME        read a versioned bucket as it was at TIME, in UTC
+              --as-of TIME        read a versioned bucket as it was at TIME
               --master-keys FILE  the master keys (default: those in DIR)
 
             """,
@@ -93,7 +93,9 @@ enum BackupCommand {
     }
 
     private static func details(of backup: BackupRecord) -> String {
-        let lock = backup.lockedUntil.map { ", locked until \(ISOTime.textInSeconds($0))" } ?? ""
+        let lock =
+            backup.lockedUntil.map { ", locked until \(ListTime.exact(ISOTime.textInSeconds($0)))" }
+            ?? ""
         let chunks = TransferText.counted(backup.missingCount, "chunk")
         let missing = backup.missingCount == 0 ? "" : ", without \(chunks)"
         return TransferText.size(backup.sizeBytes) + missing + lock

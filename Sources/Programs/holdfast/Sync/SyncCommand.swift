@@ -98,7 +98,7 @@ struct SyncCommand {
         you run sync confirm or sync restore.
 
         What sync deletes or replaces on this device is kept for 7 days:
-          sync trash [list] [PATH] [--json]  list time (UTC), size, ID and path
+          sync trash [list] [PATH] [--json]  list time, size, ID and path
           sync trash restore PATH|ID         put files back, or --to another FOLDER
           sync trash empty [PATH] --yes      delete them permanently
 
