@@ -27,6 +27,14 @@ test("local files with equivalent names get distinct names", async () => {
     assert.deepEqual(uploads, ["create ada/A.txt", "create ada/a (2).txt"]);
 });
 
+test("a file whose hash is unchecked isn't taken for the local one", async () => {
+    const isAsked = url => url.searchParams.get("fields").includes("unchecked");
+    serve(url => ({files: [{...stored("a", "new"), unchecked: isAsked(url)}], next_cursor: null}));
+    const planned = new UploadPlan(drive);
+    await planned.add([local("a")]);
+    assert.deepEqual(targets(planned.resolve("replace")), ["replace ada/a"]);
+});
+
 test("an unchanged file is skipped, and a changed one of the same size is a conflict", async () => {
     const {planned, uploads} = await plan([stored("a"), stored("b")], [local("a", "old"), local("b")]);
     assert.deepEqual([uploads, planned.unchangedCount], [[], 1]);

@@ -38,6 +38,12 @@ info:
     support it. Only download URLs and the endpoints that an identity provider calls accept any parameter. In a query,
     `+` is a space, and `%2B` is a plus sign.
 
+    An upload's `Content-MD5`, and an MD5 or SHA-256 in `Content-Digest`, `Repr-Digest`, `Digest` or `OC-Checksum`, are verified
+    before anything is replaced. A checksum that can't be verified gets 400, as do any for a form.
+
+    Names ignore case and Unicode normalization. With `Holdfast-Spelling: exact`, `PUT /v1/content`, `POST /v1/uploads`,
+    `POST /v1/folders` and a batch's `put` and `create-folder` get 409 `name-taken` if a name on the path has another spelling.
+
     A list that can grow has pages: repeat the request with `cursor` until the response has no next cursor. Other lists
     state their maximum. One that was cut short says so, as with `truncated` or `complete`.
 
@@ -66,7 +72,8 @@ tags:
       Unknown fields get 400, as under `/v1`. The calls that upload accept and ignore these descriptive ones:
       `uploadedBy`, `createdAt`, `updatedAt` and `lastModified`, and in a part `index`, `url` and `eTag`. A report of
       parts may also repeat the announced `name`, `size`, `mimeType` and `fingerprint`.
-      `auth_token` is ignored if the request has a bearer token.
+      `auth_token` is ignored if the request has a bearer token. A call with an ID in its URL may repeat it as `file_id` in
+      a JSON body, also with GET and DELETE.
 security:
   - session: []
 paths:
@@ -3873,7 +3880,8 @@ paths:
       summary: Cancel an upload, or move a file or folder to the trash
       description: >
         If you have unfinished uploads of the file, this cancels them, and leaves the file as it is. Otherwise it
-        deletes the file. A fingerprint in place of the ID only ever cancels, so use that if you may have to retry.
+        deletes the file. For ten minutes after a cancellation, the call only repeats that answer; to delete the file then, add
+        `If-Match`, or use `/v1`. A fingerprint in place of the ID only ever cancels.
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}, example: "ada:7"}
         - {$ref: "#/components/parameters/ifMatch"}
@@ -3894,7 +3902,7 @@ paths:
       summary: Check that parts have arrived
       description: >
         This call is optional, since the server records each part itself. The response is 409 with the type
-        `incomplete` if a part with the status `uploaded` isn't stored. Otherwise it is the file without `chunks`,
+        `incomplete` if a part with the status `uploaded` isn't stored, or has another ETag. Otherwise it is the file without `chunks`,
         whose `status` is `uploading` until the upload is complete.
       parameters:
         - {$ref: "#/components/parameters/idOrFingerprint"}
@@ -3916,6 +3924,8 @@ paths:
                     properties:
                       id: {$ref: "#/components/schemas/SHA256"}
                       status: {type: string, enum: [not-uploaded, uploading, uploaded]}
+                      etag: {type: string, description: The ETag that the part's upload has returned}
+                      ETag: {type: string, description: The same as `etag`}
             example:
               chunks: [{id: 2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881, status: uploaded}]
       responses:
@@ -4426,7 +4436,7 @@ components:
     FingerprintStatus:
       type: string
       enum: [unverified, verified, mismatch]
-      description: Present once the file has a fingerprint. After a mismatch, the file stays, and is found by its `sha256`
+      description: Present once the file has a fingerprint. A mismatch makes the version `damaged`
     Compression:
       type: string
       nullable: true
@@ -4437,7 +4447,7 @@ components:
         the compressed bytes
     Damaged:
       type: boolean
-      description: Present if the content doesn't have its hashes. Release 0.2.0 let editors forge such files. Upload it again
+      description: Present if the content doesn't have its hashes, or its declared fingerprint. Upload it again
     Unchecked:
       type: boolean
       description: Present until a file that was stored before the upgrade from 0.2.0 has been compared with its hashes

@@ -4,6 +4,9 @@ import HTTPSyntax
 /// The endpoints of the files API, with their paths after `/v1/`. `ops/reference/openapi.yaml`
 /// explains them, and `Routes.swift` in FilesAPI says who may call each and what serves it.
 public enum API {
+    /// The header that refuses a write to a name which exists in another case or normalization.
+    public static let exactSpelling = ("holdfast-spelling", "exact")
+
     public static let getDescription = Endpoint<Void, RawBody>(.get, "openapi.yaml")
 
     // MARK: Sessions

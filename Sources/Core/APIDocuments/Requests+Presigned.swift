@@ -58,6 +58,14 @@ extension Requests {
             public static let ignoredNames = Requests.descriptivePartNames + ["size"]
             public let id: String
             public let status: String
+            /// What the part's upload has returned, in either spelling.
+            public var etag: String?
+            public var capitalizedETag: String?
+
+            private enum CodingKeys: String, CodingKey {
+                case id, status, etag
+                case capitalizedETag = "ETag"
+            }
         }
     }
 

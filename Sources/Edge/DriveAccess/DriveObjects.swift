@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Cryptography
 import IORuntime
 import ObjectAccess
@@ -97,7 +98,8 @@ package struct DriveObjects: ObjectStore {
         try Self.check(options.attributes)
         return try await self.withDrive(bucket, deadline) { drive in
             if key.isFolder, options.declared.sizeBytes == 0 {
-                let folder = try await drive.createFolder(key.path(), createsParents: true)
+                let path = try key.path().requiring(.exact, of: self.drives)
+                let folder = try await drive.createFolder(path, createsParents: true)
                 try await self.matchSpelling(folder, as: key, in: drive)
                 return StoredObject(
                     version: folder.item.revision, modified: folder.item.updated,
@@ -105,7 +107,7 @@ package struct DriveObjects: ObjectStore {
                     checksums: [], sizeBytes: 0)
             }
             var upload = DriveAccess.Upload(
-                to: try key.newFilePath(), in: bucket, by: drive.subject)
+                to: try self.newFilePath(key), in: bucket, by: drive.subject)
             upload.declared = options.declared
             upload.attributes = options.attributes
             upload.details.read(options.attributes.metadata)
@@ -126,7 +128,7 @@ package struct DriveObjects: ObjectStore {
         if let attributes = options.attributes { try Self.check(attributes) }
         return try await self.withDrive(target.bucket, deadline) { drive in
             let copy = CopyFile(
-                try source.path(), version: head.version, to: try target.key.newFilePath(),
+                try source.path(), version: head.version, to: try self.newFilePath(target.key),
                 in: drive.name, by: drive.subject, missingFolders: .implicit,
                 attributes: options.attributes, precondition: options.precondition.onItem)
             return try await self.object(stored: drive.change(copy), as: target.key, in: drive)
@@ -216,7 +218,7 @@ package struct DriveObjects: ObjectStore {
             leftOut: complete.leftOut)
         return try await self.withDrive(complete.upload.bucket, deadline) { drive in
             var upload = DriveAccess.Upload(
-                to: try complete.key.newFilePath(), in: drive.name, by: drive.subject)
+                to: try self.newFilePath(complete.key), in: drive.name, by: drive.subject)
             upload.attributes = contents.upload.attributes
             upload.details.read(upload.attributes.metadata)
             upload.missingFolders = .implicit
@@ -229,6 +231,18 @@ package struct DriveObjects: ObjectStore {
 
     // MARK: Spelling
 
+    private func newFilePath(_ key: ObjectKey) throws -> ItemPath {
+        guard key.utf8.count(where: { $0 == UInt8(ascii: "/") }) < CatalogLimits.itemDepth else {
+            throw DriveObjectError.unusablePath(DriveRefusal.tooDeep.description)
+        }
+        guard !key.isFolder, let path = ItemPath(key: key) else {
+            throw DriveObjectError.unusablePath(
+                "path components must not be empty, . or .., contain control characters, "
+                    + "or be longer than 255 bytes")
+        }
+        return path.requiring(.exactUnlessSameContent, of: self.drives)
+    }
+
     /// Describes a stored file, after making its path match the spelling of `key`.
     private func object(
         stored located: LocatedItem, as key: ObjectKey, in drive: DriveHandle
@@ -240,11 +254,8 @@ package struct DriveObjects: ObjectStore {
             checksums: head.checksums, sizeBytes: head.size)
     }
 
-    /// Renames a file and its folders to match the spelling of `key`.
-    ///
-    /// Names that differ only in case or Unicode normalization are equal in a drive, but distinct
-    /// in S3. The last writer's spelling wins, so that the client finds its key in the next
-    /// listing.
+    /// Renames a file to match the spelling of `key`, so that the client finds its key in the next
+    /// listing. See `Spelling`. Its folders can differ too while a node can't check that.
     private func matchSpelling(
         _ located: LocatedItem, as key: ObjectKey, in drive: DriveHandle
     ) async throws {
@@ -289,15 +300,14 @@ extension ObjectKey {
         guard let path = ItemPath(key: self) else { throw DriveRefusal.noSuchItem }
         return path
     }
+}
 
-    fileprivate func newFilePath() throws -> ItemPath {
-        guard self.utf8.count(where: { $0 == UInt8(ascii: "/") }) < CatalogLimits.itemDepth else {
-            throw DriveObjectError.unusablePath(DriveRefusal.tooDeep.description)
-        }
-        guard !self.isFolder, let path = ItemPath(key: self) else {
-            throw DriveObjectError.unusablePath(
-                "path components must not be empty, . or .., contain control characters, "
-                    + "or be longer than 255 bytes")
+extension ItemPath {
+    /// Returns the path for a write that must keep its spelling, once all nodes can check that.
+    package func requiring(_ spelling: Spelling, of drives: DriveAccess) -> ItemPath {
+        var path = self
+        if drives.objects.metadata.cluster.isSupportedByAllNodes(.release04) {
+            path.spelling = spelling
         }
         return path
     }
@@ -354,6 +364,7 @@ extension DriveRefusal {
         case .forbidden: Denial.role
         case .changed: AccessError.preconditionFailed
         case .locked: DriveObjectError.locked
+        case .spelledDifferently: self
         case .noSuchUpload: AccessError.noSuchUpload
         case .quotaExceeded, .trashFull: AccessError.quotaExceeded
         case .tooManyFiles, .changeQuotaExceeded: AccessError.itemQuotaExceeded(self.description)

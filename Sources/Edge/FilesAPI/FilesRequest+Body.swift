@@ -27,8 +27,17 @@ extension FilesRequest {
         // The presigned API, outside `/v1`, takes its credential in the body. `FilesAPI` has used
         // it already, and the document would refuse it as an unknown field.
         let mayHaveToken = !head.path.starts(with: FilesAPI.pathPrefix)
+        // Its clients may also repeat the path's ID, which `captures` has only in resolved form.
+        let ids =
+            mayHaveToken && self.captures.count == 1
+            ? self.captures + (FilesAPI.routes(at: head)?.first?.1 ?? []) : []
         return try await self.drives.environment.process(bytes) { bytes in
-            let members = try Self.members(of: bytes)
+            var members = try Self.members(of: bytes)
+            if !ids.isEmpty, let index = members.firstIndex(where: { $0.name == "file_id" }) {
+                guard ids.contains(members.remove(at: index).value.text ?? "") else {
+                    throw Refusal.invalid("file_id", "file_id must be the ID that the URL has")
+                }
+            }
             return try Self.decode(members.filter { !mayHaveToken || $0.name != "auth_token" })
         }
     }

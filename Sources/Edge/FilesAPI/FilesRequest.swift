@@ -193,6 +193,13 @@ struct FilesRequest: DriveRequest {
             throw Refusal.invalid(.unknown(name, "parameter", known: known))
         }
         let head = self.exchange.head
+        for header: StaticString in [
+            "x-amz-checksum-crc32", "x-amz-checksum-crc32c", "x-amz-checksum-crc64nvme",
+            "x-amz-checksum-sha1", "x-amz-checksum-sha256",
+        ] where head.headers.contains(header) {
+            throw Refusal.invalid(
+                "\(header)", "Only S3 verifies \(header). Use Content-Digest or Content-MD5")
+        }
         guard head.method != .get, head.method != .head, !route.isConditional else { return }
         let conditions: [(StaticString, String)] = [
             ("if-match", "If-Match"), ("if-none-match", "If-None-Match"),
@@ -201,6 +208,15 @@ struct FilesRequest: DriveRequest {
         for (header, name) in conditions where head.headers.contains(header) {
             throw Refusal.invalid(name, "This request doesn't support \(name)")
         }
+    }
+
+    /// Returns the path of a new file or folder, with what `Holdfast-Spelling` requires of it.
+    func spelled(_ path: ItemPath) throws -> ItemPath {
+        guard let value = self.exchange.head.headers.text("holdfast-spelling") else { return path }
+        guard value == API.exactSpelling.1 else {
+            throw Refusal.invalid("Holdfast-Spelling", "Holdfast-Spelling must be exact")
+        }
+        return path.requiring(.exact, of: self.drives)
     }
 
     func parameter(_ name: String) -> String? { self.query[name] }

@@ -5,7 +5,7 @@ import Primitives
 
 extension PutOptions {
     /// Parses the headers of a PUT: the attributes to store, the precondition, and the declared
-    /// size and MD5.
+    /// size and checksums.
     ///
     /// - Throws: 400 if a header is malformed or too long, or 501 for an unsupported precondition.
     package init(_ head: RequestHead) throws {
@@ -17,19 +17,24 @@ extension PutOptions {
 }
 
 extension DeclaredBody {
-    /// Parses the declared size and MD5 of a request's body.
+    /// Parses the declared size, MD5 and SHA-256 of a request's body.
     ///
-    /// - Throws: 400 if `Content-MD5` is malformed.
+    /// - Throws: 400 if a checksum is malformed, or of another type.
     package init(_ head: RequestHead) throws {
         self.init()
         self.sizeBytes = head.contentLength
         self.wantsSHA256 = head.headers.contains("x-holdfast-want-sha256")
-        if let text = head.headers.text("content-md5") {
-            guard let digest = Base64.decode(text), digest.count == 16 else {
-                throw Refusal(.invalidDigest)
-            }
-            self.md5 = digest
-        }
+        // S3 refuses an empty value, which WebDAV's clients send for none.
+        if head.headers.text("content-md5") == "" { throw Refusal(.invalidDigest) }
+        let sums = try DeclaredChecksums(head.headers)
+        try sums.requireOnly([.md5, .sha256])
+        (self.md5, self.sha256) = (sums.values[.md5], sums.values[.sha256])
+    }
+
+    /// Adds a SHA-256, or throws 400 if another one is declared already, since one must be wrong.
+    package mutating func declare(sha256: [UInt8]) throws {
+        guard self.sha256 ?? sha256 == sha256 else { throw Refusal(.wrongDigest) }
+        self.sha256 = sha256
     }
 }
 

@@ -151,7 +151,7 @@ extension DAVRequest {
     /// - Parameter sums: The checksums of the new content.
     /// - Throws: Status 412, 409 or 423 if the write would replace a file unknown to the client.
     package func precondition(
-        forBytesAt target: DAVTarget, _ sums: ClientChecksums? = nil
+        forBytesAt target: DAVTarget, _ sums: DeclaredChecksums? = nil
     ) throws -> ItemPrecondition {
         guard !self.hasConditions else { return target.precondition }
         let quirks = ClientQuirks(self.head)
@@ -159,12 +159,10 @@ extension DAVRequest {
         guard quirks.isDesktopSync else { return .none }
         guard let file = target.item?.file else { return .absent }
         // Allow a retry by a client that missed the response.
-        let isRepeated =
-            sums?.sha1.map { sum in
-                file.head.checksums.contains {
-                    $0.algorithm == .sha1 && $0.partCount == 0 && $0.value == sum
-                }
-            } ?? false
+        let sha1: [UInt8]? = sums?.values[.sha1]
+        let isRepeated = file.head.checksums.contains {
+            $0.algorithm == .sha1 && $0.partCount == 0 && $0.value == sha1
+        }
         guard isRepeated else {
             throw DAVProblem(
                 .preconditionFailed, "A file with this name was just created on the server")

@@ -39,6 +39,7 @@ extension WebUI {
             throw Refusal(.invalidRequest, "Upload files as multipart/form-data")
         }
         var (names, stored) = ([String](), [Item]())
+        try DeclaredChecksums(exchange.head.headers).requireOnly([])
         while let partName = try await Self.nextName(in: files) {
             // The fields come before the first file, and describe only that one.
             let fields = names.isEmpty ? files.fields : [:]
@@ -159,10 +160,11 @@ extension WebUI {
             throw Refusal(.invalidRequest, "The upload has no chunk of this number and size")
         }
         let body = ExchangeBody(exchange, limitBytes: size)
+        let declared = try DeclaredBody(exchange.head)
         let stored: FileUploads.ReceivedPart?
         do {
             stored = try await uploads.store(
-                number, of: upload, name, body, declared: DeclaredBody(), by: opened.subject,
+                number, of: upload, name, body, declared: declared, by: opened.subject,
                 on: exchange.loop, deadline: exchange.deadline)
         } catch { throw Self.refusalForVisitor(error) }
         guard let stored else { throw Self.noSuchUpload }

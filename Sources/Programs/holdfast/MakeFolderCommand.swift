@@ -63,7 +63,7 @@ enum MakeFolderCommand {
                 throw FileClientError.noSuchFile(path: parent.description)
             }
         }
-        try await store.createFolder(folder)
+        try await drives.createFolder(folder.description)
         // Creating is idempotent, so it doesn't report a file that is in the way.
         guard try await drives.kind(of: path) == .folder else {
             throw FileClientError.notAFolder("\(path)")

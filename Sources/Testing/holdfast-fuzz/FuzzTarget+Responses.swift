@@ -138,7 +138,7 @@ extension FuzzTarget {
             }
         },
         ScriptedEdge.target("hashes", #"{"id":"d:1","kind":"folder","children":\#(Self.page)}"#) {
-            try await $0.drives.hashes(inFolder: "d")
+            try await $0.drives.hashes(inFolder: RemotePath(bucket: "d", key: ""))
         },
         ScriptedEdge.target("search", Self.page) {
             try await RemoteSearch($0.drives, query: []).run { _ in true }

@@ -20,7 +20,20 @@ extension FakeEdge {
         case (.get, "files"):
             let key = Self.key(Self.value("path", head))
             guard let file = self.describe(key) else { return try await self.refuseFile(exchange) }
-            try await self.answer(file, exchange)
+            guard Self.value("children", head) != "", case .object(let members) = file else {
+                return try await self.answer(file, exchange)
+            }
+            let fields = Self.value("fields", head).split(separator: ",").map(String.init)
+            let files = self.keys(below: key).compactMap { key -> JSONValue? in
+                guard case .object(let all)? = self.describe(key) else { return nil }
+                return .object(all.filter { fields.contains($0.name) })
+            }
+            let page: JSONValue = ["files": .array(files), "next_cursor": .null, "change": "1"]
+            try await self.answer(.object(members + [.init("children", page)]), exchange)
+        case (.head, "content"):
+            let content = self.store.content(Self.drive, Self.key(rest))
+            try await exchange.respond(
+                OutgoingResponse(content == nil ? .notFound : .ok), body: content ?? [])
         case (.get, "tree"): try await self.tree(below: Self.key(rest), head, exchange)
         case (.get, "changes"): try await self.changes(head, exchange)
         case (.put, "content"):
@@ -95,6 +108,7 @@ extension FakeEdge {
                 .init("version_id", "v"),
                 .init("content_hash", Self.hash(content)), .init("executable", .bool(name == "0")),
             ]
+            if name == "forged" { document.append(.init("unchecked", true)) }
             return .object(document)
         }
         let keys = self.keys(below: key)

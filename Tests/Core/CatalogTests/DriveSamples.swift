@@ -349,7 +349,9 @@ enum DriveSamples {
             CommandResult(DeleteFileVersions.Outcome.fileVersionsDeleted(count: 2, next: revision)),
             CommandResult(RevokeNestedShareLinks.Outcome.nestedLinksRevoked(next: [1])),
         ]
-            + DriveRefusal.allCases.map { CommandResult(DriveOutcome.driveRefused($0)) }
+            + DriveRefusal.allCases.filter { $0 != .spelledDifferently }.map {
+                CommandResult(DriveOutcome.driveRefused($0))
+            }
     }
 
     static let queries: [AnyQuery] = [
@@ -409,6 +411,7 @@ enum DriveSamples {
             CopyAudienceQuery(
                 of: .root, at: VersionID(rawValue: 2), to: path("a"), in: drive, for: ada)),
         AnyQuery(FingerprintTests.lookup), AnyQuery(FingerprintTests.listIDs),
+        AnyQuery(FingerprintTests.cancellations), AnyQuery(FingerprintTests.sharedFiles),
         AnyQuery(HashStateTests.lookup), AnyQuery(SaveTextTests.lookup),
         AnyQuery(DerivedTests.lookup), AnyQuery(AwaitedPackagesQuery()),
         AnyQuery(

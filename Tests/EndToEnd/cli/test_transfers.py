@@ -115,6 +115,22 @@ def test_of_two_names_that_differ_only_in_case_one_is_uploaded(ada):
     assert ada.run("cat", f"{ada}/both/Read me") == "Read me"
 
 
+@pytest.mark.parametrize("size", [4, 5 << 20])
+def test_put_keeps_the_spelling_of_each_name_or_refuses(ada, size):
+    ada.put(f"{ada}/Docs/IMG.JPG", "g" * size)
+    ada.write("other", "o" * size)
+    for path in "Docs/img.jpg", "docs/IMG.JPG", "docs/new":
+        assert "in another case" in ada.stderr(FAILED, "put", "other", f"{ada}/{path}")
+    assert "in another case" in ada.stderr(FAILED, "put", "--skip-same", "source", f"{ada}/docs/IMG.JPG")
+    (ada.home / "many").mkdir()
+    for name in "img.jpg", "b":
+        ada.write(f"many/{name}", name)
+    assert "in another case" in ada.stderr(PARTIAL, "put", "many/.", f"{ada}/Docs")
+    ada.run("put", "--skip-same", "source", f"{ada}/Docs/Img.jpg")
+    assert ada.run("ls", f"{ada}/Docs").split() == ["b", "Img.jpg"]
+    assert ada.run("cat", f"{ada}/Docs/Img.jpg") == "g" * size
+
+
 def test_mv_moves_and_renames_files_and_changes_the_case_of_a_folder(ada, notes, plan):
     ada.run("mv", plan, f"{ada}/")
     ada.run("mv", f"{ada}/plan", f"{notes}/the plan")

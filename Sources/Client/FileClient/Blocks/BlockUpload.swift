@@ -77,8 +77,10 @@ struct BlockUpload: PartUpload {
                 request.chunkSize = UInt64(blocks) * BlockHashes.blockBytes
             }
         }
-        let document = try await self.client.objects.drives.fetch(
-            API.createUpload(body: request, about: self.subject))
+        var call = API.createUpload(body: request, about: self.subject)
+        // Only `put` names a path. Sync compares names itself.
+        if request.path != nil { call.request.headers.append(API.exactSpelling) }
+        let document = try await self.client.objects.drives.fetch(call)
         let partBytes = document.upload.chunkSize
         guard (1...UInt64(Int64.max)).contains(partBytes),
             partBytes.isMultiple(of: BlockHashes.blockBytes)

@@ -10,6 +10,8 @@ struct BatchRequest: Sendable {
     /// The maximum total size of the files in a request.
     static let maxContentBytes = 8 << 20
 
+    /// Further headers of the request.
+    var headers: [(String, String)] = []
     private var changes: [(document: Requests.Change, content: [UInt8])] = []
 
     /// - Parameter content: The file, if the change is a `put`.
@@ -27,7 +29,7 @@ struct BatchRequest: Sendable {
     ) async throws(FileClientError) -> [Result<FileDocument?, EdgeRefusal>] {
         guard !self.changes.isEmpty else { return [] }
         var request = API.batch.request(about: subject)
-        request.headers = [("content-type", "application/octet-stream")]
+        request.headers = [("content-type", "application/octet-stream")] + self.headers
         request.compressesBody = true
         request.acceptsCompression = true
         return try await edges.inBatches(self.changes, of: request, sizeBytes: \.content.count) {

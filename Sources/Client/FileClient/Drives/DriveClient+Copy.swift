@@ -7,12 +7,16 @@ extension DriveClient {
     private static let pollPauses = Backoff(from: .milliseconds(100), upTo: .seconds(2))
 
     /// Creates a folder and its parents, unless they exist.
-    func createFolder(_ path: String) async throws(FileClientError) {
+    ///
+    /// - Parameter isExact: Whether to fail if a file has the name, or a folder another spelling.
+    package func createFolder(_ path: String, isExact: Bool = false) async throws(FileClientError) {
         let words = path.splitBytes(separator: "/")
         // The first component is the drive or a folder ID, which is never created here.
         guard words.count > 1 else { return }
         let folder = Requests.NewFolder(path: words.joined(separator: "/"), parents: true)
-        try await self.send(API.createFolder(body: folder, about: path), accepting: [.conflict])
+        var call = API.createFolder(body: folder, about: path)
+        if isExact { call.request.headers.append(API.exactSpelling) }
+        try await self.send(call, accepting: isExact ? [] : [.conflict])
     }
 
     /// Copies a file, or a folder recursively. A file at the target path is replaced.

@@ -4,6 +4,13 @@ import Primitives
 extension FileDocument {
     var isEmptyFolder: Bool { self.isFolder && self.fileCount == 0 && self.folderCount == 0 }
 
+    /// Returns whether the item's name and its folders' are those of a path, byte for byte.
+    func isSpelled(as path: RemotePath) -> Bool {
+        let stored = self.path.utf8.split(separator: .slash).dropFirst().reversed()
+        return zip(stored, path.key.utf8.split(separator: .slash).reversed())
+            .allSatisfy { $0.elementsEqual($1) }
+    }
+
     /// The path as a bucket and a key.
     package var remotePath: RemotePath {
         let words = self.path.splitBytes(separator: "/", maxSplits: 1)

@@ -51,6 +51,19 @@ extension DriveStore {
         }
     }
 
+    /// Gives a stored file the spelling of `object`, if it has the content of a local file and its
+    /// folders are spelled alike. Returns whether it did.
+    func respell(_ object: RemotePath, like path: String) async throws(FileClientError) -> Bool {
+        guard let file = try await self.drives.file(at: object), file.hasTrustedHash,
+            !file.isSpelled(as: object), let check = RemoteObject(file, key: object.key).check,
+            file.isSpelled(as: object.with(key: DrivePath(object.key).parent + "/" + file.name)),
+            try await check.isContent(
+                ofFile: path, sizeBytes: file.sizeBytes, self.client.environment)
+        else { return false }
+        try await self.drives.move(file, to: object.description)
+        return true
+    }
+
     func put(bytes: [UInt8], as object: RemotePath) async throws(FileClientError) {
         try await self.put(bytes, as: object, subject: object.description, UploadAttributes()) {
             .bytes(bytes)
@@ -64,7 +77,7 @@ extension DriveStore {
     ) async throws(FileClientError) {
         var request = EdgeRequest(.put, target, query: attributes.query.map { ($0.name, $0.value) })
         request.subject = subject
-        request.headers = ContentType.headers(for: target)
+        request.headers = ContentType.headers(for: target) + [API.exactSpelling]
         request.compressesBody = true
         let response = try await self.client.edges.fetch(
             request, bodyBytes: UInt64(bytes.count), body: body)

@@ -113,13 +113,13 @@ struct DriveStore: RemoteStore {
     func prepare(_: RemotePath) {}
 
     func createFolder(_ path: RemotePath) async throws(FileClientError) {
-        try await self.drives.createFolder(path.description)
+        try await self.drives.createFolder(path.description, isExact: true)
     }
 
     /// Creates a folder unless it exists, and makes it owner-only.
     func createPrivateFolder(_ path: RemotePath) async throws(FileClientError) {
         var folder = try await self.drives.file(at: path.withoutTrailingSlash)
-        if folder == nil {
+        if folder?.isSpelled(as: path) != true {
             try await self.createFolder(path)
             folder = try await self.drives.file(at: path.withoutTrailingSlash)
         }
@@ -136,7 +136,9 @@ struct DriveStore: RemoteStore {
     func copy(
         _: RemoteObject, at source: RemotePath, to target: RemotePath
     ) async throws(FileClientError) {
-        guard !source.isFolder else { return try await self.createFolder(target) }
+        guard !source.isFolder else {
+            return try await self.drives.createFolder(target.description)
+        }
         try await self.drives.copy(self.current(source).file, to: target.description)
     }
 

@@ -17,6 +17,7 @@ struct BatchUpload: Sendable {
     ) async throws(FileClientError) -> [PlannedUpload] {
         let (request, hashes) = await self.client.environment.blocking(.disk) {
             var request = BatchRequest()
+            request.headers = [API.exactSpelling]
             let hashes = uploads.map { self.add($0, to: &request) }
             return (request, hashes)
         }
@@ -46,6 +47,7 @@ struct BatchUpload: Sendable {
     func send(link: PlannedUpload) async throws(FileClientError) {
         let subject = self.drive.with(key: link.key).description
         var request = BatchRequest()
+        request.headers = [API.exactSpelling]
         _ = self.add(link, to: &request)
         switch try await request.send(about: subject, through: self.client.edges)[0] {
         case .failure(let refusal): throw .refused(refusal, subject: subject)

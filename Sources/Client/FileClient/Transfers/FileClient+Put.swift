@@ -52,7 +52,15 @@ extension FileClient {
         await self.inParallel(rest, until: transfer.stop) { upload in
             await transfer.attempt(sizeBytes: upload.sizeBytes) {
                 () async throws(FileClientError) in
-                try await self.put(upload, as: destination.with(key: upload.key), options, progress)
+                let object = destination.with(key: upload.key)
+                do throws(FileClientError) {
+                    try await self.put(upload, as: object, options, progress)
+                } catch {
+                    guard case .refused(let refusal, _) = error, refusal.code == "name-taken",
+                        try await DriveStore(client: self).respell(object, like: upload.path)
+                    else { throw error }
+                    try await self.put(upload, as: object, options, progress)
+                }
             }
         }
         if let failure = transfer.stop.error { throw failure }
@@ -74,7 +82,7 @@ extension FileClient {
     ) async throws(FileClientError) {
         if options.skipsUnchanged,
             let metadata = try await self.store(of: object).metadata(object, version: nil),
-            !metadata.isDamaged
+            metadata.file.map({ $0.hasTrustedHash && $0.isSpelled(as: object) }) ?? true
         {
             var isSame = metadata.file.flatMap(upload.isSame)
             if isSame == nil, upload.linkTarget == nil {

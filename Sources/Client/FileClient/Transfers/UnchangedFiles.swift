@@ -53,12 +53,12 @@ struct UnchangedFiles {
         guard uploads.count >= Self.minFiles,
             let there = try await self.client.permits.holding({ () async throws(FileClientError) in
                 try await self.client.objects.drives.hashes(
-                    inFolder: self.destination.with(key: folder).description)
+                    inFolder: self.destination.with(key: folder))
             })
         else { return Verdict(unknown: uploads) }
         var verdict = Verdict()
         for upload in uploads {
-            guard let file = there[FoldedName.of(Self.split(upload.key).name)], !file.isDamaged,
+            guard let file = there[Array(Self.split(upload.key).name.utf8)], file.hasTrustedHash,
                 upload.isSame(as: file) != false
             else {
                 verdict.new.append(upload)
@@ -98,25 +98,29 @@ struct UnchangedFiles {
 }
 
 extension DriveClient {
-    /// Returns a folder's files by folded name, or `nil` if the path is not a folder.
+    /// Returns a folder's files by the bytes of their names, or `nil` if the path is not a folder.
+    /// A folder with another spelling counts as missing.
     package func hashes(
-        inFolder path: String
+        inFolder wanted: RemotePath
     ) async throws(FileClientError) -> [[UInt8]: FileDocument]? {
+        let path = wanted.description
         let fields = (
             "fields",
-            "id,name,kind,size,content_hash,damaged,modified_at,updated_at,executable,owner_only"
+            "id,name,kind,size,content_hash,damaged,unchecked,modified_at,updated_at,executable,"
+                + "owner_only"
         )
         let folder: FileDocument
         do throws(FileClientError) {
             folder = try await self.fetch(
                 API.findFile(query: [("path", path), ("children", "10000"), fields], about: path))
         } catch .refused(let refusal, _) where refusal.isMissingFile { return [:] }
+        guard folder.isSpelled(as: wanted) else { return [:] }
         guard var page = ChildrenDocument(json: folder.value(.children) ?? .null) else {
             return nil
         }
         var files: [[UInt8]: FileDocument] = [:]
         while true {
-            for file in page.files where !file.isFolder { files[FoldedName.of(file.name)] = file }
+            for file in page.files where !file.isFolder { files[Array(file.name.utf8)] = file }
             guard let cursor = page.nextCursor else { return files }
             let query = [("limit", "10000"), ("cursor", cursor), fields]
             page = try await self.fetch(API.listChildren(folder.id, query: query, about: path))

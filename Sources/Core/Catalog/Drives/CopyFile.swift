@@ -37,6 +37,11 @@ import Wire
             else { throw DriveRefusal.changed }
         }
         let target = try self.destination(in: tree)
+        try target.requireSpelling(of: self.target) {
+            $0.head.manifest == file.head.manifest
+                || file.hasTrustedHashes
+                    && $0.has(contentHash: file.details.contentHash, sha256: file.head.sha256)
+        }
         try tree.requireSpace(for: file.head.size, at: target)
         try entry.manifests.retain(file.head.manifest, in: self.drive)
         var head = file.head.copied(as: entry.version, at: entry.now, self.attributes)

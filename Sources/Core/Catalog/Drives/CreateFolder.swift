@@ -16,6 +16,7 @@ import Wire
     public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let found = try tree.view.find(self.path)
         try tree.view.require(.editor, of: self.subject, on: found.items)
+        try found.requireSpelling(of: self.path)
         if let item = found.item {
             guard found.isPresent else { throw DriveRefusal.noSuchItem }
             guard self.createsParents, item.isFolder else { throw DriveRefusal.nameTaken }

@@ -36,10 +36,12 @@ public enum DriveRefusal: UInt8, Error, CaseIterable, WireMessage {
     /// A rewind exceeds `RewindPlan.maxItems`.
     case tooManyChanges = 137
     case rewindInProgress = 138
+    /// A name on the path exists in another case or normalization. See `Spelling`.
+    case spelledDifferently = 158
     /// A lock whose token the subject doesn't present forbids the change.
     case locked = 200
     case noSuchLock = 201
-    /// An upload's parts don't have the content hash that it declared. The upload was aborted.
+    /// An upload's parts don't have the size or a hash that it declared.
     case contentMismatch = 226
     /// A file's media type exceeds `CatalogLimits.mediaTypeBytes`.
     case mediaTypeTooLong = 227
@@ -64,6 +66,9 @@ extension DriveRefusal: CustomStringConvertible {
             "This file or folder doesn't exist, or you don't have access to it"
         case .wrongKind: "Found a file where a folder is needed, or a folder where a file is needed"
         case .nameTaken: "A file or folder with this name already exists. Choose a different name"
+        case .spelledDifferently:
+            "The drive has this name, or that of a folder above it, in another case or Unicode "
+                + "normalization, and can't store both. Rename one of them"
         case .changed: "This item has changed since you loaded it. Reload it and try again"
         case .tooDeep: "Folders can't be nested more than \(CatalogLimits.itemDepth) levels deep"
         case .insideItself: "You can't move or copy a folder into itself"
@@ -105,7 +110,8 @@ extension DriveRefusal: CustomStringConvertible {
             "This item, its folder or something in it is locked. Try again later, or ask a "
                 + "manager to unlock it"
         case .contentMismatch:
-            "The file changed while it was being uploaded, or had the wrong size. Upload it again"
+            "The file changed while it was being uploaded, or doesn't have the declared size or "
+                + "hash. Upload it again"
         case .mediaTypeTooLong:
             "A file's media type can have at most \(CatalogLimits.mediaTypeBytes) bytes"
         case .noSuchLock: "This lock has expired, or doesn't apply to this item"

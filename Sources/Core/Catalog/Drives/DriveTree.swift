@@ -97,16 +97,14 @@ public final class DriveTree {
     }
 
     /// Queues a `ShareNotice` for a recipient who gained or lost a role on an item.
-    func notify(_ recipient: UserName, of role: DriveRole?, on item: Item, by user: UserName) {
-        let notice = ShareNotice(
-            item: DriveItem(item.number, in: self.name), recipient: recipient, role: role,
-            name: self.title(of: item),
-            isFolder: item.isFolder, sharedBy: user, change: self.entry.version)
+    func notify(
+        _ recipient: UserName, of role: DriveRole?, on item: Item, by user: UserName
+    ) throws(StoreError) {
+        try self.queueNotice(to: recipient, of: role, on: item, by: user)
         self.isChanged = true
         self.invalidate()
         self.itemInvalidations.placements.insert(item.number)
         self.grants.forget(item.number)
-        self.entry.put(notice.key, notice)
     }
 
     /// Returns the item's display name. The root is named after the drive.
@@ -466,7 +464,7 @@ public final class DriveTree {
             try self.entry.quotas.addUsage(0, items: -1, paidBy: row.value().payer, to: self.name)
             let basis = ClaimBasis(principal: try row.fields().2, grantedOn: item.number)
             try self.claims.abortUploads(on: basis)
-            self.notify(basis.principal, of: nil, on: item, by: try row.value().grantedBy)
+            try self.notify(basis.principal, of: nil, on: item, by: try row.value().grantedBy)
         }
         for link in try view.links(to: DriveItem(item.number, in: self.name)) {
             guard left > 0, self.entry.hasSpareRows else { return false }

@@ -57,6 +57,9 @@ import Wire
             try tree.view.require(.editor, of: self.subject, on: found.items)
             try found.requireStorable(
                 if: self.precondition, createsParents: self.missingFolders != .refused)
+            try found.requireSpelling(of: self.path) {
+                $0.has(contentHash: self.file.details.contentHash, sha256: self.file.sha256)
+            }
         }
         try self.checkLocksAndSpace(at: found, in: tree)
         let manifest: ManifestID
@@ -223,6 +226,7 @@ extension DriveTree {
             item.content = .file(file)
             item.markUpdated(by: subject.user, self.entry)
             try self.write(item, from: before)
+            try self.fingerprintChanged(from: before, to: item)
             self.propagate(found.folders, FolderDelta(from: before, to: item))
             return try self.report(item, in: found.folders, for: subject, as: .changed)
         }

@@ -147,13 +147,15 @@ extension Tables {
     /// The items shared with each user or team.
     static let shares = Table<Key3<InBucket, Escaped<BucketName>, ItemNumber>, Share>(
         0x5b, section: 26, paidBy: [.auxiliary, .audit], restore: .ifStillGranted,
-        indexes: { IndexEntries(keys: [$1.indexKey(in: $0.0)]) },
+        indexes: { IndexEntries(keys: $1.indexKeys(in: $0.0)) },
         lifespan: {
             $0.revoked.map { Lifespan(from: $0, for: CatalogLimits.itemTombstoneLifetime) }
         })
     static let sharesBySender = IndexTable<
         Key3<InBucket, Key2<Share.Stage, Escaped<UserName>>, NewestItem>
     >(0x92, paidBy: .each(shares))
+    static let sharesByFingerprint = IndexTable<Key3<InBucket, HashBytes, NewestItem>>(
+        0x9f, paidBy: .each(shares))
     typealias NewestItem = Key3<Descending<Timestamp>, Escaped<BucketName>, ItemNumber>
     static let mounts = Table<ByName<UserName>, MountTable>(
         0x6e, section: 34, paidBy: .perUser(1), restore: .unchanged)
@@ -230,6 +232,9 @@ extension Tables {
     static let uploadsByBasis = IndexTable<
         Key3<InBucket, Key2<Escaped<UserName>, ItemNumber>, UploadID>
     >(0x91, paidBy: .each(uploads))
+    static let cancellations = Table<Key2<InBucket, ItemNumber>, Cancellations>(
+        0x9e, section: 78, paidBy: [.each(items), .changes], restore: .unchanged,
+        lifespan: { Lifespan(until: $0.expires, for: Cancellations.lifetime).stamped() })
     static let receipts = Table<ReceiptKey, UploadReceipt>(
         0x74, section: 39, paidBy: .changes, restore: .unchanged,
         lifespan: { Lifespan(until: $0.expires, for: UploadReceipt.lifetime).stamped() })

@@ -30,6 +30,12 @@ import Wire
             do throws(DriveRefusal) {
                 try found.requireStorable(
                     if: isEditor ? precondition : .none, createsParents: self.createsParents)
+                // The content isn't known yet, and a size of 0 may be unknown too.
+                if isEditor {
+                    try found.requireSpelling(of: self.path) {
+                        self.sizeBytes == 0 || self.sizeBytes == $0.head.size
+                    }
+                }
             } catch { return UploadPreflight(refusal: isEditor ? error : .noSuchItem) }
         }
         if let now, isEditor,

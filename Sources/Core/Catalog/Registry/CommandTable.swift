@@ -148,6 +148,7 @@ public enum CommandTable {
         ReportWork.self,
         RecordFileHash.self,
         RecordChunkIDs.self,
+        RecordCancellation.self,
         FenceWriter.self,
         MarkDrivesRestored.self,
         ExtendAllowance.self,

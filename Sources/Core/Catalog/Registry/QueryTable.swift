@@ -68,6 +68,8 @@ public enum QueryTable {
         FileUploadsQuery.self,
         FingerprintQuery.self,
         ChunkIDsQuery.self,
+        CancellationsQuery.self,
+        SharedFingerprintQuery.self,
         AnnouncedPartsQuery.self,
         AuditQuery.self,
         ThumbnailQuery.self,

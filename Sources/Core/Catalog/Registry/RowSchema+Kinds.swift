@@ -46,6 +46,7 @@ extension RowSchema: TableRegistry {
         Tables.uploadsByFingerprint.kind, Tables.partIDs.kind, Tables.derived.kind,
         Tables.textsByAge.kind, Tables.announcedParts.kind,
         Tables.scans.kind, Tables.findings.kind,
+        Tables.cancellations.kind, Tables.sharesByFingerprint.kind,
         // Usage.
         Tables.itemsBySize.kind, Tables.usageSamples.kind, Tables.usageDays.kind,
         Tables.usageTotals.kind, Tables.accountUsages.kind, Tables.accountsByUsage.kind,

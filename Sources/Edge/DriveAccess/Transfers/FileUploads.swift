@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Cryptography
 import IORuntime
 import ObjectAccess
@@ -242,6 +243,24 @@ package struct FileUploads: Sendable {
         _ = try await self.drives.submit(AbortUpload(upload: name), deadline: deadline)
     }
 
+    /// Remembers that an upload is about to be canceled by its file's ID. See `Cancellations`.
+    package func recordCancellation(of name: UploadName, deadline: Instant) async throws {
+        guard self.drives.objects.metadata.cluster.isSupportedByAllNodes(.release04) else { return }
+        _ = try await self.drives.submit(RecordCancellation(of: name), deadline: deadline)
+    }
+
+    /// Returns whether a user has just canceled an upload by its file's ID.
+    package func wasCanceled(_ file: DriveItem, by user: UserName, deadline: Instant) async throws
+        -> Bool
+    {
+        let metadata = self.drives.objects.metadata
+        guard metadata.cluster.isSupportedByAllNodes(.release04),
+            let row = try await metadata.query(CancellationsQuery(of: file), deadline: deadline)
+                .found
+        else { return false }
+        return row.users.contains(user) && row.expires > self.drives.clusterTime
+    }
+
     /// Returns all users' unfinished uploads to a drive.
     ///
     /// - Throws: `DriveRefusal.forbidden` unless the subject manages the drive.
@@ -342,18 +361,25 @@ package struct FileUploads: Sendable {
         }
     }
 
-    /// Returns the SHA-256s of the parts that a file was uploaded in. A file sent in one request
+    /// The ETags of parts by their SHA-256s. The set is empty for content that wasn't sent as one.
+    package typealias PartETags = [[UInt8]: Set<String>]
+
+    /// Returns the parts that a file was uploaded in. A file sent in one request
     /// is one part.
     package func hashes(
         of file: StoredFile, in drive: BucketName, deadline: Instant
-    ) async throws -> Set<[UInt8]> {
-        var hashes = Set([file.head.sha256].compactMap(\.self))
+    ) async throws -> PartETags {
+        var hashes = PartETags()
+        if let sha256 = file.head.sha256 {
+            let etag = file.head.etag.text
+            hashes[sha256] = etag.utf8.contains(UInt8(ascii: "-")) ? [] : [etag]
+        }
         var next: PartNumber? = .min
         while let first = next {
             let query = ManifestPartsQuery(
                 file.head.manifest, in: drive, from: first, limit: CatalogLimits.partRowsPerPage)
             let parts = try await self.drives.query(query, deadline: deadline)
-            hashes.formUnion(parts.compactMap(\.sha256))
+            for part in parts { hashes[part.sha256 ?? [], default: []].insert(part.etag.text) }
             next = parts.next?.next
         }
         return hashes
@@ -386,6 +412,13 @@ package struct FileUploads: Sendable {
             in: name.bucket, by: subject)
         complete.blocks = spanning
         complete.partListHash = file.details.partListHash
+        // A small file records no hash of its parts, but the group must still see a wrong one.
+        let listed = SHA256.hash(parts.kept.compactMap(\.sha256).flatMap { $0 })
+        if plan.namesParts, plan.details.contentHash == nil, listed != plan.resumeKey,
+            parts.kept.allSatisfy({ $0.sha256 != nil })
+        {
+            complete.partListHash = listed
+        }
         if plan.details.hashState == .sound { complete.sha256 = file.sha256 }
         if !parts.kept.isEmpty, upload.baseItem == upload.item,
             let base = try await UploadBase(of: upload, name, for: subject, self.drives, on: loop)

@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Cryptography
 import IORuntime
 import ObjectAccess
@@ -44,6 +45,9 @@ package struct Fingerprints: Sendable {
 
     /// Returns the best match in the user's drive, their teams' drives and their accepted shares.
     ///
+    /// Only a download also finds a file whose share isn't accepted. A program that asks whether it
+    /// has uploaded a file must not rely on a stranger's copy.
+    ///
     /// - Parameter drive: The only drive to search, if any.
     /// - Throws: An `AccessError` if there is no match, and some drive couldn't be searched.
     package func find(
@@ -57,6 +61,9 @@ package struct Fingerprints: Sendable {
                 .joinedDrives().filter { $0 != first }
             let results = await self.matches(sha256, in: others, deadline: deadline)
             for case .success(let matches) in results { found += matches }
+            if purpose == .content, !found.contains(where: { self.rank($0, purpose) == 0 }) {
+                found += try await self.sharedFiles(sha256, deadline: deadline)
+            }
             for case .failure(let error) in results where found.isEmpty { throw error }
         }
         if purpose == .parts {
@@ -64,6 +71,24 @@ package struct Fingerprints: Sendable {
             if let latest = own.max(by: { $0.time < $1.time }) { return latest }
         }
         return found.min { self.rank($0, purpose) < self.rank($1, purpose) }
+    }
+
+    /// Returns the files that are shared with the user, and have or declare a fingerprint.
+    private func sharedFiles(_ sha256: [UInt8], deadline: Instant) async throws -> [Match] {
+        guard self.drives.objects.metadata.cluster.isSupportedByAllNodes(.release04) else {
+            return []
+        }
+        let user = UserDrives(of: self.subject, self.drives, deadline: deadline)
+        let queries = self.subject.recipients.map { SharedFingerprintQuery(sha256, with: $0) }
+        let items = try await user.answers(to: queries).flatMap { $0?.shares ?? [] }
+            .map(\.notice.item)
+        let located = try await user.locatedItems(of: items)
+        return items.compactMap { item -> Match? in
+            guard let file = located[item], file.item.file?.fingerprint == sha256 else {
+                return nil
+            }
+            return .file(file, in: item.drive)
+        }
     }
 
     private func matches(

@@ -27,6 +27,8 @@ struct BatchBody {
         }
         let bytes = try await request.exchange.collectBody(
             limitBytes: Self.documentLimitBytes + 1 + Self.contentLimitBytes)
+        let sums = try DeclaredChecksums(request.exchange.head.headers)
+        try await ChecksummedBody(BytesSource(bytes), expected: sums, recordsSHA1: false).verify()
         let line = bytes.prefix { $0 != UInt8(ascii: "\n") }
         self.content = bytes.dropFirst(line.count + 1)
         guard line.count <= Self.documentLimitBytes else {

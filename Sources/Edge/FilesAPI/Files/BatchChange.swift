@@ -36,7 +36,7 @@ struct BatchChange: Sendable {
     let verb: Verb
     let drive: BucketName
     /// The item to change or copy, or the path to create.
-    let path: ItemPath
+    var path: ItemPath
     /// The destination of a move or copy, which is in the same drive.
     private(set) var target = ItemPath()
     /// The version to copy, or `nil` for the current one.

@@ -68,7 +68,10 @@ struct BatchOperations: Sendable {
             // A change that fails still has its bytes in the body, ahead of the later ones'.
             sizes.append(try self.contentSize(of: member))
             do {
-                let change = try result.get()
+                var change = try result.get()
+                if change.verb == .put || change.verb == .createFolder {
+                    change.path = try request.spelled(change.path)
+                }
                 if change.drive != checkedDrive {
                     try await request.checkRestoreGeneration(restoreGeneration, of: change.drive)
                 }

@@ -56,7 +56,8 @@ enum ContentOperations {
         guard !file.path.names.isEmpty || file.path.start != .root else {
             throw Refusal.invalid("path", "The path names a drive, not a file in it")
         }
-        var upload = DriveAccess.Upload(to: file.path, in: file.drive, by: try request.subject)
+        var upload = DriveAccess.Upload(
+            to: try request.spelled(file.path), in: file.drive, by: try request.subject)
         upload.precondition = try request.precondition()
         let head = request.exchange.head
         // RFC 9110 §14.5: a partial body must not replace the whole file.

@@ -164,7 +164,7 @@ extension FileDocument {
     mutating func addFingerprint(of file: StoredFile) {
         if let compression = file.details.compression { self.add(.compression, .text(compression)) }
         if let scan = file.scan { self.add(.scan, ScanDocument(scan).json) }
-        if file.details.hashState == .damaged { return self.add(.damaged, .bool(true)) }
+        if file.details.hashState == .damaged { self.add(.damaged, .bool(true)) }
         if file.mayBeForged { self.add(.unchecked, .bool(true)) }
         guard let status = file.fingerprintStatus else { return }
         self.add(.fingerprintStatus, .text(status.rawValue))

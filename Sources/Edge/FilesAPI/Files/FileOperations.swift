@@ -120,7 +120,7 @@ enum FileOperations {
         let target = try FileReference(target: body)
         let folder = try await request.perform(as: .editor, on: target) {
             try await request.drive(target.drive).createFolder(
-                target.path, createsParents: body.parents == true)
+                request.spelled(target.path), createsParents: body.parents == true)
         }
         return self.document(folder, in: target.drive, request)
     }

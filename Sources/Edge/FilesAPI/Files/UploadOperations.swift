@@ -35,7 +35,7 @@ enum UploadOperations {
         let (upload, file) = try await request.perform(as: .editor, on: target) {
             try await uploads.open(
                 wanted.plan, partHashes: wanted.partHashes, blockHashes: wanted.blockHashes,
-                to: target.path, in: target.drive, by: subject,
+                to: request.spelled(target.path), in: target.drive, by: subject,
                 createsParents: wanted.createsParents, base: wanted.base, on: loop)
         }
         let name = UploadName(bucket: target.drive, id: upload.id)
@@ -225,7 +225,8 @@ enum UploadOperations {
         let range = try self.range(ofPart: Int(sizes.upperBound), of: upload, request)
         let size = UInt64(range.count)
         let isPatch = request.exchange.head.headers.text("content-type") == Patch.mediaType
-        let declared = try self.declaredBody(isPatch: isPatch, request)
+        let declared = try self.declaredBody(
+            isPatch: isPatch, isRange: size < sizes.upperBound, request)
         if let sent = declared.sizeBytes,
             upload.plan.mode == .uneven ? !sizes.contains(sent) : sent != size
         {
@@ -235,6 +236,10 @@ enum UploadOperations {
         }
         var body: any BodySource = ExchangeBody(
             request.exchange, limitBytes: declared.sizeBytes ?? .max)
+        if isPatch || size < sizes.upperBound {
+            let sums = try DeclaredChecksums(request.exchange.head.headers)
+            body = ChecksummedBody(body, expected: sums, recordsSHA1: false)
+        }
         if isPatch {
             let base = try await self.base(of: upload, name, request)
             body = PatchedBody(body, of: request.exchange, base: base, outputBytes: size)
@@ -257,17 +262,22 @@ enum UploadOperations {
     }
 
     /// Returns what a request says about the part that it sends.
-    private static func declaredBody(isPatch: Bool, _ request: FilesRequest) throws -> DeclaredBody
+    private static func declaredBody(isPatch: Bool, isRange: Bool, _ request: FilesRequest) throws
+        -> DeclaredBody
     {
-        // The headers of a patch describe the patch, not the part.
-        var declared = isPatch ? DeclaredBody() : try DeclaredBody(request.exchange.head)
+        // The headers of a patch or a range describe that, and not the part.
+        let head = request.exchange.head
+        var declared = DeclaredBody(sizeBytes: isPatch ? nil : head.contentLength)
+        if !isPatch, !isRange { declared = try DeclaredBody(head) }
         if let hash = request.parameter("sha256") {
             guard let bytes = Hex.decode(hash), bytes.count == 32 else {
                 throw Refusal.invalid("sha256", "sha256 must be a SHA-256 in hexadecimal")
             }
-            declared.sha256 = bytes
+            try declared.declare(sha256: bytes)
         }
-        if let signed = request.signedURL?.policy.bodySHA256 { declared.sha256 = signed }
+        if let signed = request.signedURL?.policy.bodySHA256 {
+            try declared.declare(sha256: signed)
+        }
         return declared
     }
 

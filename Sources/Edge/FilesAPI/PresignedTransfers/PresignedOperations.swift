@@ -98,20 +98,20 @@ enum PresignedOperations {
         return try await self.open(plan, named: body.name, hashes: announcement.hashes, request)
     }
 
-    /// `PATCH /files/{id}/chunks {chunks: [{id, status}]}` verifies that the parts which are
+    /// `PATCH /files/{id}/chunks {chunks: [{id, status, etag}]}` verifies that the parts which are
     /// reported as uploaded are stored. Programs call it after each part, so it lists none.
     static func checkParts(_ request: FilesRequest, _ body: Requests.PartReport) async throws
         -> FileDocument
     {
         let file = try request.file
-        let reported = try self.uploadedHashes(in: body)
+        let reported = try self.uploadedParts(in: body)
         if let found = try await UploadOperations.unfinishedUpload(of: file, request),
-            let hashes = try await request.uploads.hashes(
+            let parts = try await request.uploads.parts(
                 of: UploadName(bucket: file.drive, id: found.upload.id), deadline: request.deadline)
         {
-            if let refusal = self.refusal(of: reported, stored: Set(hashes.values)) {
-                throw refusal
-            }
+            var stored = FileUploads.PartETags()
+            for part in parts.kept { stored[part.sha256 ?? [], default: []].insert(part.etag.text) }
+            if let refusal = self.refusal(of: reported, stored: stored) { throw refusal }
             return FileDocument.make(found.upload, at: found.target, of: file.drive)
         }
         if let stored = try await self.storedHashes(of: file, request),
@@ -122,19 +122,26 @@ enum PresignedOperations {
         return try await FileOperations.document(of: file, request)
     }
 
-    private static func refusal(of reported: [[UInt8]], stored: Set<[UInt8]>) -> Refusal? {
-        let missing = reported.filter { !stored.contains($0) }
+    private typealias ReportedPart = (hash: [UInt8], etags: [String])
+
+    private static func refusal(of reported: [ReportedPart], stored: FileUploads.PartETags)
+        -> Refusal?
+    {
+        let missing = reported.filter { part in
+            guard let etags = stored[part.hash] else { return true }
+            return !etags.isEmpty && !etags.isSuperset(of: part.etags)
+        }
         guard let first = missing.first else { return nil }
         return Refusal(
             .conflict, code: "incomplete",
-            "\(missing.count) of these \(reported.count) chunks are missing. The first is "
-                + Hex.encode(first), field: "chunks")
+            "\(missing.count) of these \(reported.count) chunks are missing or have a different "
+                + "ETag. The first is \(Hex.encode(first.hash))", field: "chunks")
     }
 
     /// Returns the hashes of a file's parts, or `nil` if its fingerprint made them unnecessary.
     private static func storedHashes(
         of file: FileReference, _ request: FilesRequest
-    ) async throws -> Set<[UInt8]>? {
+    ) async throws -> FileUploads.PartETags? {
         let found = try await request.drive(file.drive).findEvenIfWithheld(file.path)
         guard let stored = found.item.file else { throw DriveRefusal.wrongKind }
         // If the drive already had content with the declared fingerprint, the command that opened
@@ -155,24 +162,28 @@ enum PresignedOperations {
         // An uploader gets this confirmation also while the file waits for its virus scan.
         if let object = found.object {
             let (drive, loop) = (try request.drive(file.drive), request.exchange.loop)
-            hashes.formUnion(try await drive.recordedHashes(of: object, on: loop))
+            for hash in try await drive.recordedHashes(of: object, on: loop) {
+                hashes[hash] = hashes[hash] ?? []
+            }
         }
         return hashes
     }
 
     private static let partStatuses = ["not-uploaded", "uploading", "uploaded"]
 
-    /// Returns the IDs of the parts with the status `uploaded`, which are SHA-256s.
-    private static func uploadedHashes(in body: Requests.PartReport) throws -> [[UInt8]] {
+    /// Returns the parts with the status `uploaded`, whose IDs are SHA-256s.
+    private static func uploadedParts(in body: Requests.PartReport) throws -> [ReportedPart] {
         guard !body.chunks.isEmpty else { throw Refusal.invalid("chunks", "chunks is empty") }
-        return try body.chunks.compactMap { part -> [UInt8]? in
+        return try body.chunks.compactMap { part -> ReportedPart? in
             let hash = try Announcement.hash(ofPart: part.id)
             guard self.partStatuses.contains(part.status) else {
                 throw Refusal.invalid(
                     "chunks",
                     "Each chunk needs a status: \(self.partStatuses.joined(separator: ", "))")
             }
-            return part.status == "uploaded" ? hash : nil
+            let etags = [part.etag, part.capitalizedETag].compactMap { $0 }
+                .map { String(repairing: $0.utf8.filter { $0 != UInt8(ascii: "\"") }) }
+            return part.status == "uploaded" ? (hash, etags) : nil
         }
     }
 
@@ -185,6 +196,7 @@ enum PresignedOperations {
         var declared = DeclaredBody()
         var names = [request.parameter("name")]
         if let form = FormFiles(request.exchange) {
+            try DeclaredChecksums(head.headers).requireOnly([])
             let given = try await form.nextFile()
             guard let given else { throw Refusal.invalid("file", "The form has no file") }
             let known = ["name", "auth_token"] + Requests.descriptiveNames.map { $0.lowercased() }
@@ -282,8 +294,9 @@ enum PresignedOperations {
         return ["download_url": url, "metadata": self.describe(located.item)]
     }
 
-    /// `DELETE /files/{id}` cancels the user's unfinished uploads of a file. Only if there is none
-    /// does it delete the file. A fingerprint can only cancel, since several files may have it.
+    /// `DELETE /files/{id}` cancels the user's unfinished uploads of a file. Only if there is none,
+    /// and this isn't a repetition, does it delete the file.
+    /// A fingerprint can only cancel, since several files may have it.
     static func delete(_ request: FilesRequest) async throws -> JSONValue {
         let file = try request.file
         guard request.matchedUpload != nil || !request.isByFingerprint else {
@@ -298,6 +311,13 @@ enum PresignedOperations {
         }
         let precondition = try request.precondition()
         guard !uploads.isEmpty else {
+            if precondition == .none,
+                try await request.uploads.wasCanceled(
+                    DriveItem(file.path.start, in: file.drive), by: request.subject.user,
+                    deadline: request.deadline)
+            {
+                return ["status": "canceled"]
+            }
             try await request.drive(file.drive).delete(file.path, precondition: precondition)
             return ["status": "deleted"]
         }
@@ -309,9 +329,11 @@ enum PresignedOperations {
         }
         // If an upload has just ended, this fails rather than delete the file.
         for upload in uploads {
-            try await request.uploads.cancel(
-                UploadName(bucket: file.drive, id: upload.id), by: request.subject,
-                deadline: request.deadline)
+            let name = UploadName(bucket: file.drive, id: upload.id)
+            if !request.isByFingerprint {
+                try await request.uploads.recordCancellation(of: name, deadline: request.deadline)
+            }
+            try await request.uploads.cancel(name, by: request.subject, deadline: request.deadline)
         }
         return ["status": "canceled"]
     }

@@ -84,7 +84,7 @@ extension Refusal {
             case .forbidden: (.forbidden, "forbidden")
             case .changed: (.preconditionFailed, "changed")
             case .wrongKind: (.conflict, "wrong-kind")
-            case .nameTaken: (.conflict, "name-taken")
+            case .nameTaken, .spelledDifferently: (.conflict, "name-taken")
             case .mediaTypeTooLong: (.badRequest, "media-type-too-long")
             case .tooDeep: (.conflict, "too-deep")
             case .insideItself: (.conflict, "inside-itself")

@@ -1,4 +1,5 @@
 import Compression
+import Gateway
 import Primitives
 
 /// White initials on a colored square, as in the web app's `avatar.js`. The apps crop it.
@@ -67,15 +68,12 @@ struct Avatar {
 
     /// Replaces gzip's header and trailer with zlib's header and Adler-32 checksum (RFC 1950).
     private static func zlibStream(of bytes: [UInt8]) -> [UInt8] {
-        var (low, high): (UInt32, UInt32) = (1, 0)
-        for byte in bytes {
-            low = (low + UInt32(byte)) % 65_521
-            high = (high + low) % 65_521
-        }
+        var adler32 = Adler32()
+        adler32.update(bytes[...])
         let gzip = StreamCompressor.compress(bytes, as: .gzip, level: 1)
         var stream: [UInt8] = [0x78, 0x01]
         stream += gzip[10..<gzip.count - 8]
-        return stream + Self.bigEndian(high << 16 | low)
+        return stream + adler32.bigEndian
     }
 
     private static func bigEndian(_ value: UInt32) -> [UInt8] {

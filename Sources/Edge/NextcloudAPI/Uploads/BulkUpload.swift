@@ -180,6 +180,9 @@ struct BulkUpload {
             }
             content.declared.md5 = digest
         }
+        var sums = DeclaredChecksums()
+        try sums.add(ownCloud: part.headers["oc-checksum"])
+        try await ChecksummedBody(BytesSource(part.bytes), expected: sums).verify()
         content.checksums = [ObjectChecksum(algorithm: .sha1, value: sha1)]
         return File(path: path, place: place, drive: drive, existing: existing, content: content)
     }

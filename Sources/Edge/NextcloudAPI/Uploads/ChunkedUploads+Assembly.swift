@@ -1,5 +1,4 @@
 import Catalog
-import Cryptography
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -31,7 +30,7 @@ extension ChunkedUploads {
         try await self.request.checkConditions(target)
         var file = FileMethods.upload(to: target, self.request)
         try await FileMethods.setPrecondition(of: &file, at: target, nil, self.request)
-        let sums = try ClientChecksums(self.request.head.headers)
+        let sums = try DeclaredChecksums(self.request.head.headers)
         var parts = try await self.parts(of: folder)
         let size =
             self.declaredSize ?? (folder.announced.sizeBytes > 0 ? folder.announced.sizeBytes : nil)
@@ -42,20 +41,13 @@ extension ChunkedUploads {
         file.details.modifiedNanoseconds = try FileMethods.modified(self.request.head.headers)
         file.details.createdSeconds = FileMethods.created(self.request.head.headers)
         file.declared.sizeBytes = chunks.reduce(0) { $0 + $1.size }
-        file.declared.md5 = sums.md5
         let loop = self.request.exchange.loop
         let source = ObjectBody(try await parts.read(from: self.request.drives.objects, on: loop))
-        let body = SHA1Body(source, expected: sums.sha1)
+        let body = ChecksummedBody(source, expected: sums)
         let located: LocatedItem
         if file.drive == folder.upload.bucket {
             // No edge has seen the whole file, so its checksums are verified by reading it back.
-            var md5 = MD5Digest()
-            while sums.sha1 != nil || sums.md5 != nil {
-                let bytes = try await body.next(upTo: Self.readBytes)
-                if bytes.isEmpty { break }
-                if sums.md5 != nil { md5.update(bytes) }
-            }
-            if let sum = sums.md5, sum != md5.finish() { throw ClientChecksums.mismatch }
+            try await body.verify()
             located = try await self.uploads.complete(
                 parts, as: file, checksums: body.verifiedChecksums, on: loop)
         } else {
@@ -68,6 +60,4 @@ extension ChunkedUploads {
             stored: located, in: file.drive, isNew: located.item.number != target.item?.number,
             self.request)
     }
-
-    private static let readBytes = 8 << 20
 }

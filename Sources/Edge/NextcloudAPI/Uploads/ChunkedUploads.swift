@@ -198,9 +198,9 @@ struct ChunkedUploads {
     // MARK: Chunks
 
     private func store(_ name: String, in folder: Folder) async throws {
-        let sums = try ClientChecksums(self.request.head.headers)
-        let body = SHA1Body(ExchangeBody(self.request.exchange), expected: sums.sha1)
-        let declared = DeclaredBody(sizeBytes: self.request.head.contentLength, md5: sums.md5)
+        let sums = try DeclaredChecksums(self.request.head.headers)
+        let body = ChecksummedBody(ExchangeBody(self.request.exchange), expected: sums)
+        let declared = DeclaredBody(sizeBytes: self.request.head.contentLength)
         let etag = try await self.put(body, declared, as: name, in: folder)
         await self.request.respond(
             .created, extend: { $0.addChecked("ETag", "\"\(etag.text)\"") })
@@ -210,12 +210,12 @@ struct ChunkedUploads {
     /// its plan.
     private func delete(_ name: String, in folder: Folder) async throws {
         _ = try await self.put(
-            SHA1Body(BytesSource([])), DeclaredBody(sizeBytes: 0), as: name, in: folder)
+            ChecksummedBody(BytesSource([])), DeclaredBody(sizeBytes: 0), as: name, in: folder)
         await self.request.respond(.noContent)
     }
 
     private func put(
-        _ body: SHA1Body, _ declared: DeclaredBody, as name: String, in folder: Folder
+        _ body: ChecksummedBody, _ declared: DeclaredBody, as name: String, in folder: Folder
     ) async throws -> ObjectETag {
         let rule =
             "Name each chunk by its number, offset or range. Chunks must have at least "

@@ -35,7 +35,7 @@ package struct PutRequest: Sendable {
         }
         switch payload {
         case .hash(let digest):
-            self.options.declared.sha256 = digest
+            try self.options.declared.declare(sha256: digest)
             self.isSignedHash = true
         case .unsigned: break
         case .signedChunks(let withTrailer):
@@ -109,11 +109,7 @@ package struct PutRequest: Sendable {
         case .crc32: self.options.declared.crc32 = checksum.value
         case .crc32c: self.options.declared.crc32c = checksum.value
         case .sha256:
-            // Otherwise the next line would replace the signed hash, and it would never be checked.
-            if let signed = self.options.declared.sha256, signed != checksum.value {
-                throw S3Refusal(.wrongDigest)
-            }
-            self.options.declared.sha256 = checksum.value
+            try self.options.declared.declare(sha256: checksum.value)
             self.form.verifiedElsewhere = [checksum]
         case .crc64nvme, .sha1:
             self.form.checksum = .init(algorithm: checksum.algorithm, expected: checksum.value)

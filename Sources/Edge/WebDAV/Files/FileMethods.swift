@@ -76,7 +76,7 @@ package enum FileMethods {
         var upload = self.upload(to: target, request)
         let sums = try self.describe(&upload, by: request.head)
         try await self.setPrecondition(of: &upload, at: target, sums, request)
-        let stored = try await self.store(SHA1Body(source, expected: sums.sha1), upload, request)
+        let stored = try await self.store(ChecksummedBody(source, expected: sums), upload, request)
         await self.respond(
             stored: stored, in: upload.drive, isNew: stored.item.number != target.item?.number,
             request)
@@ -84,7 +84,7 @@ package enum FileMethods {
 
     /// Limits what an upload may replace. An `UnconditionalSave` may also change its destination.
     package static func setPrecondition(
-        of upload: inout DriveAccess.Upload, at target: DAVTarget, _ sums: ClientChecksums?,
+        of upload: inout DriveAccess.Upload, at target: DAVTarget, _ sums: DeclaredChecksums?,
         _ request: DAVRequest
     ) async throws {
         // A desktop client uploads its conflict copies unasked, and keeps those that are refused.
@@ -109,7 +109,7 @@ package enum FileMethods {
     /// checksums that they declare.
     static func describe(
         _ upload: inout DriveAccess.Upload, by head: RequestHead
-    ) throws -> ClientChecksums {
+    ) throws -> DeclaredChecksums {
         if let type = head.headers.nonEmptyText("content-type"), type != "application/octet-stream"
         {
             upload.attributes.contentType = type
@@ -125,9 +125,7 @@ package enum FileMethods {
         upload.details.modifiedNanoseconds = try self.modified(head.headers)
         upload.details.createdSeconds = self.created(head.headers)
         upload.createsParents = head.headers.text("x-nc-webdav-auto-mkcol") == "1"
-        let sums = try ClientChecksums(head.headers)
-        upload.declared.md5 = sums.md5
-        return sums
+        return try DeclaredChecksums(head.headers)
     }
 
     /// Parses `X-OC-Mtime`, the modification time in Unix seconds, and returns it in nanoseconds.
@@ -162,7 +160,7 @@ package enum FileMethods {
 
     /// Stores a body as a file. Throws 409 if its folder is missing.
     package static func store(
-        _ body: SHA1Body, _ upload: DriveAccess.Upload, _ request: DAVRequest
+        _ body: ChecksummedBody, _ upload: DriveAccess.Upload, _ request: DAVRequest
     ) async throws -> LocatedItem {
         do {
             return try await request.store(body, upload)

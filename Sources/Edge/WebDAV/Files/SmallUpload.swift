@@ -67,7 +67,7 @@ struct SmallUpload {
         let sums = try FileMethods.describe(&upload, by: request.head)
         upload.precondition = self.precondition
         upload.conditions = self.conditions
-        let body = SHA1Body(BytesSource(bytes), expected: sums.sha1)
+        let body = ChecksummedBody(BytesSource(bytes), expected: sums)
         let stored: LocatedItem
         do {
             stored = try await request.store(body, upload)

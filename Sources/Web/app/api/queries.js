@@ -4,7 +4,7 @@
 export const firstPageSize = 300;
 /** Only the fields that lists need and that the parent doesn't imply. Parsing 10,000 full entries is slow on phones. */
 export const fields = "id,kind,name,size,mime_type,uploaded_by,sent_by,"
-    + "updated_at,modified_at,change,version_id,role,locked_by,damaged,scan,shared,has_links";
+    + "updated_at,modified_at,change,version_id,role,locked_by,damaged,unchecked,scan,shared,has_links";
 
 /** The query for a file or folder with the first page of its children. */
 export function queryToOpen(path) {

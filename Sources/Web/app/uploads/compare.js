@@ -18,7 +18,8 @@ const readAheadBlocks = 4;
  */
 export async function isSame(file, stored, {name = file.name, ...options} = {}) {
     if (stored.kind !== "file" || stored.name.normalize("NFC") !== name.normalize("NFC")) return false;
-    if (stored.damaged || stored.scan?.readable === false || Number(stored.size) !== file.size) return false;
+    if (stored.damaged || stored.unchecked || stored.scan?.readable === false) return false;
+    if (Number(stored.size) !== file.size) return false;
     if (file.size === 0) return true;
     // Files that were uploaded in parts of other sizes have no hash.
     if (!stored.content_hash) return Date.parse(stored.modified_at ?? "") === Date.parse(modifiedAt(file));

@@ -50,6 +50,25 @@ import Testing
         #expect(self.count("PUT /v1/content/", world) == 1)
     }
 
+    /// The files of a large folder are compared with its listing, and the others one by one.
+    @Test(arguments: [["a", "forged"], ["a", "b", "c", "forged"]])
+    func `a file isn't skipped for an unchecked one with its hash`(names: [String]) {
+        let world = EdgeWorld()
+        for name in names { world.store.set("ada", "box/\(name)", [1]) }
+        world.run(configure: Self.configure) { client, environment in
+            for name in names { try await environment.write("/in/\(name)", [1]) }
+            var options = TransferOptions()
+            options.skipsUnchanged = true
+            try await client.put(
+                ["/in"], to: Self.path("box"), options: options, progress: TransferProgress()
+            ) {
+                Issue.record("\($0)")
+            }
+        }
+        #expect(self.count("PUT /v1/content/ada/box/forged", world) == 1)
+        #expect(self.count("PUT /v1/content/", world) == 1)
+    }
+
     @Test(arguments: [nil, 700, 9_000])
     func `a folder is downloaded as one batch, and the rest as another if it is truncated`(
         cutAfter: Int?

@@ -11,6 +11,9 @@ import Testing
         HashProgress(of: ManifestID(rawValue: 9), offset: 64, state: Self.hash),
         of: DriveItem(.root, in: ada.drive))
     static let recordIDs = RecordChunkIDs(ChunkIDs(Self.hash), page: 0, of: Self.upload)
+    static let recordCancellation = RecordCancellation(of: Self.upload)
+    static let cancellations = CancellationsQuery(of: DriveItem(.root, in: ada.drive))
+    static let sharedFiles = SharedFingerprintQuery(Self.hash, with: ada)
     static let lookup = FingerprintQuery(Self.hash, in: ada.drive, for: ada)
     static let listIDs = ChunkIDsQuery(page: 0, of: Self.upload)
 

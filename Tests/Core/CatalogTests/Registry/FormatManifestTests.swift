@@ -16,6 +16,8 @@ import Wire
             "command 256 ", "command 257 ", "row 55", "group-version ",
             "row 147", "row 148",
             "query 165 ", "query 166 ",
+            "command 320 ", "query 169 ", "query 170 ", "row 158", "row 159", "spelling ",
+            "shared-fingerprint ",
         ],
         ClusterVersion.release02.rawValue: [
             "grantee 4 ", "encrypted-url ", "unknown-age 101 ",
@@ -53,7 +55,7 @@ import Wire
     private static let wireKinds: Set<Substring> = [
         "command", "query", "result", "answer", "awaited-job", "ended-session", "folder-mode",
         "global-index", "grantee", "group-version", "named-claims", "placeholders",
-        "settings-changed", "token-choices", "unknown-age", "user-lock",
+        "settings-changed", "spelling", "token-choices", "unknown-age", "user-lock",
     ]
 
     private static func format(_ kind: String, _ sample: [UInt8]) -> String {
@@ -87,7 +89,16 @@ import Wire
         let early = RevokeNestedShareLinks(
             below: DriveItem(folder.number, in: ada.drive), by: ada, beforeDeleting: folder.change)
         _ = try world.send(early)
+        var exact = path("f")
+        exact.spelling = .exact
+        let notice = ShareNotice(
+            item: DriveItem(.root, in: ada.drive), recipient: ada, role: .viewer, name: "a",
+            isFolder: false, sharedBy: ada, change: folder.change,
+            fingerprint: FingerprintTests.hash)
         return audited + [
+            Self.format("spelling", exact.encoded),
+            Self.format("spelling", DriveRefusal.spelledDifferently.encoded),
+            Self.format("shared-fingerprint", notice.encoded),
             Self.format("early-revocation", unwrap(try world.item(path("f"))).encoded),
             Self.format("early-revocation", AnyCommand(early).encoded),
             Self.format("chosen-encoding", FileDetails(encoding: encoding).encoded),

@@ -182,9 +182,9 @@ import Testing
             try await ben.expect(204, "DELETE /ben/Case")
             expectEqual(try await ben.get("/ben/Case/one").text, "first")
             // This is how an S3 client renames a key.
-            try await ben.expect(200, "PUT /ben/case/ONE", text: "second")
+            try await ben.expect(200, "PUT /ben/Case/ONE", text: "first")
             try await ben.expect(204, "DELETE /ben/Case/one")
-            expectEqual(try await ben.get("/ben/case/ONE").text, "second")
+            expectEqual(try await ben.get("/ben/Case/ONE").text, "first")
         }
     }
 

@@ -186,6 +186,57 @@ import Testing
         }
     }
 
+    @Test func `repeating a cancellation doesn't delete the file`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let id = try await ben.create("ben/a")
+            _ = try await Self.announce(Self.request(Self.pieces), ben)
+            for seconds in [0, 1, 590] {
+                try await ben.wait(.seconds(seconds))
+                try await ben.expect(200, "DELETE /files/\(id)").has(["status": "canceled"])
+            }
+            try await ben.wait(.seconds(20))
+            try await ben.expect(200, "DELETE /files/\(id)").has(["status": "deleted"])
+            try await ben.expect(404, "DELETE /files/\(id)")
+            try await ben.expect(404, "DELETE files/\(id)")
+            try await ben.expect(200, "POST trash/\(id)/restore")
+        }
+    }
+
+    @Test func `a body may repeat the ID of the URL, but not name another`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let (id, other) = (try await ben.create("ben/a"), try await ben.create("ben/b", "b"))
+            let hash = Array("x".utf8).sha256
+            for (line, name) in [
+                ("GET /files/metadata", id), ("GET /files/download", id),
+                ("GET /files/download", hash), ("DELETE /files", id),
+            ] {
+                for (status, named) in [(400, other), (200, name)] {
+                    let body: JSONValue = ["auth_token": .text(ben.token), "file_id": .text(named)]
+                    try await ben.anonymous.expect(status, "\(line)/\(name)", body)
+                }
+            }
+        }
+    }
+
+    @Test func `a reported ETag must be that of its part`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let begun = try await Self.announce(Self.request(Self.pieces), ben)
+            let line = "PATCH /files/\(begun.string("file_id"))/chunks"
+            for (index, piece) in Self.pieces.enumerated() {
+                let url = begun.string("chunks.\(index).url")
+                let etag = try await ben.anonymous.expect(200, "PUT \(url)", body: piece)
+                    .requiredHeader("etag")
+                let part: JSONValue = ["id": .text(piece.sha256), "status": "uploaded"]
+                for name in ["etag", "ETag", "eTag"] {
+                    for (status, value) in [(200, etag), (name == "eTag" ? 200 : 409, "\"0\"")] {
+                        let report = part.with(.object([JSONValue.Member(name, .text(value))]))
+                        try await ben.expect(status, line, ["chunks": [report]])
+                    }
+                }
+            }
+        }
+    }
+
     @Test func `cleaning up after a multipart or a refused upload keeps the file`() throws {
         try APIClient.run(nodeCount: 1) { _, ben in
             let id = try await ben.create("ben/a")

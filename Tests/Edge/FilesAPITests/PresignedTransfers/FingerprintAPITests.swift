@@ -77,20 +77,62 @@ import Testing
         }
     }
 
-    @Test func `a false fingerprint downloads nothing, and its file stays`() throws {
+    @Test func `a false fingerprint replaces no file if completion can tell`() throws {
         try APIClient.run(nodeCount: 1) { _, ben in
-            let (other, hash) = (bytes(400_000, 2), Self.film.sha256)
-            let id = try await Self.upload(other, as: hash, ben)
+            let (id, other) = (try await Self.upload(Self.film, ben), bytes(400_000, 2))
+            let begun = try await Self.announce(other, as: bytes(1).sha256, ben)
+            for (index, part) in other.parts(of: Self.partBytes).enumerated() {
+                let url = begun.string("chunks.\(index).url")
+                try await ben.anonymous.expect(index == 0 ? 200 : 400, "PUT \(url)", body: part)
+            }
+            try await ben.expect(200, "DELETE /files/\(id)").has(["status": "canceled"])
+            // The drive has this content, so it needs no parts to tell.
+            let known: JSONValue = [
+                "path": "ben/copy", "size": 400_000, "fingerprint": .text(other.sha256),
+                "chunk_size": .integer(Self.partBytes),
+                "chunks": .array(Self.film.parts(of: Self.partBytes).map { .text($0.sha256) }),
+            ]
+            try await ben.expect(400, "POST uploads", known).hasCode("content-mismatch")
+            expectTrue(try await ben.get("content/ben/film").body == Self.film)
+        }
+    }
+
+    @Test(.ci) func `a fingerprint that proves false later marks its version as damaged`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let hash = Self.film.sha256
+            let id = try await Self.upload([UInt8].large((4 << 20) + 1), as: hash, ben)
             try await ben.expect(404, "GET /files/download/\(hash)")
             try await ben.expect(404, "GET /files/\(hash)")
-            try await ben.get("/files/\(id)")
-                .has(["fingerprint_status": "mismatch", "sha256": .text(other.sha256)])
-            expectTrue(try await ben.get("content/\(other.sha256)").body == other)
+            try await ben.get("/files/\(id)").has([
+                "fingerprint_status": "mismatch", "damaged": true,
+            ])
 
             _ = try await Self.announce(Self.film, ben)
             try await ben.get("/files/\(hash)")
                 .has(["status": "uploading", "id": .text(id), "path": "ben/film"])
             try await Self.verified(Self.upload(Self.film, ben), ben)
+        }
+    }
+
+    @Test func `an unaccepted share is downloaded by its fingerprint, but spares no upload`() throws
+    {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            let (id, next) = (try await Self.upload(Self.film, ben), bytes(9))
+            try await ben.expect(
+                201, "POST /files/share", ["file_id": .text(id), "users": ["ada"]])
+            for content in [Self.film, next] {
+                if content == next { try await ben.expect(200, "PUT content/\(id)", body: next) }
+                let line = "GET /files/download/\(content.sha256)"
+                try await ada.eventually { try await ada.request(line).statusCode == 200 }
+                let url = try await ada.expect(200, line).string("download_url")
+                expectTrue(try await ada.anonymous.get(url).body == content)
+                try await ada.expect(404, "GET /files/\(content.sha256)")
+                try await Self.announce(content, ada).has(["status": "uploading"])
+                try await ada.expect(200, "DELETE /files/\(content.sha256)")
+            }
+            try await ada.expect(404, "GET /files/download/\(Self.film.sha256)")
+            try await ben.expect(200, "DELETE /files/\(id)")
+            try await ada.expect(404, "GET /files/download/\(next.sha256)")
         }
     }
 

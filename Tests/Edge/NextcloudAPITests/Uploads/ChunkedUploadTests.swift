@@ -119,6 +119,9 @@ import Testing
             try await dora.expect(201, "PUT \(upload)/1", body: Array(file[..<600_000]))
             try await dora.expect(201, "PUT \(upload)/2", body: Array(file[600_000...]))
             try await dora.expect(400, Self.assemble, to: "a", headers: ["OC-Checksum": sha1([1])])
+            for sum in ["SHA256:\(content(1).sha256)", "ADLER32:1", "SHA3-256:00"] {
+                try await dora.expect(400, Self.assemble, to: "a", headers: ["OC-Checksum": sum])
+            }
             try await dora.expect(412, Self.assemble, to: "taken", headers: ["Overwrite": "F"])
             try await dora.expect(201, Self.assemble, to: "a", headers: ["OC-Checksum": sha1(file)])
             expectTrue(try await dora.property("oc:checksums", of: "a").contains(sha1(file)))

@@ -15,7 +15,7 @@ public enum FingerprintStatus: String, Sendable {
     case unverified
     /// An edge has computed the fingerprint, and nobody has declared another.
     case verified
-    /// The file has another SHA-256. It stays, but the declared fingerprint doesn't find it.
+    /// The file has another SHA-256, and the declared fingerprint doesn't find it.
     case mismatch
 }
 
@@ -38,6 +38,7 @@ extension StoredFile {
         guard let declared = self.details.fingerprint else {
             return self.details.hashState == .sound && self.head.sha256 != nil ? .verified : nil
         }
+        if self.details.hashState == .damaged { return .mismatch }
         guard let computed = self.head.sha256 else { return .unverified }
         return computed == declared.sha256 ? .verified : .mismatch
     }

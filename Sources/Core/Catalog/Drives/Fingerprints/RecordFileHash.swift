@@ -29,12 +29,18 @@ import Wire
             details.hashProgress = isDone ? nil : self.progress
         }
         if isDone, details.hashState == .unchecked { details.hashState = self.verdict }
+        if isDone, head.sha256 == nil, let declared = details.fingerprint?.sha256,
+            declared != self.progress.state
+        {
+            details.hashState = .damaged
+        }
         // A client would verify a damaged file by its true SHA-256, and find nothing wrong.
         if isDone { head.sha256 = details.hashState == .damaged ? nil : self.progress.state }
         // The change number stays, or the ETag that the uploader holds would fail its next write.
         item.content = .file(StoredFile(head: head, details: details))
         if isDone {
             tree.replace(before, with: item)
+            try tree.fingerprintChanged(from: before, to: item)
             try entry.notifications.reportDamage(of: item, in: tree)
         } else {
             // Progress concerns no index, cache or waiting client.

@@ -25,7 +25,8 @@ extension Grant {
             grant.keptUntil = isValid ? nil : entry.clock.end(of: span)
             // The row stays, so nothing else would end the leases that the grant has allowed.
             entry.invalidateAccess(to: drive)
-            tree.notify(recipient, of: isValid ? grant.role : nil, on: item, by: grant.grantedBy)
+            try tree.notify(
+                recipient, of: isValid ? grant.role : nil, on: item, by: grant.grantedBy)
             return try entry.set(key, to: grant)
         }
         let folders = try tree.view.folders(above: item) ?? []
@@ -67,6 +68,40 @@ extension DriveTree {
             try self.locks.release(below: folders + [item]) { $0.basis == basis }
             try self.claims.abortUploads(on: basis)
         }
-        self.notify(recipient, of: grant?.role, on: item, by: user)
+        try self.notify(recipient, of: grant?.role, on: item, by: user)
     }
+
+    func queueNotice(
+        to recipient: UserName, of role: DriveRole?, on item: Item, by user: UserName
+    ) throws(StoreError) {
+        var notice = ShareNotice(
+            item: DriveItem(item.number, in: self.name), recipient: recipient, role: role,
+            name: self.title(of: item), isFolder: item.isFolder, sharedBy: user,
+            change: self.entry.version)
+        if role != nil, let hash = item.file?.fingerprint,
+            try self.entry.view.clusterVersion() >= .release04
+        {
+            notice.fingerprint = hash
+        }
+        self.entry.put(notice.key, notice)
+    }
+
+    /// Tells those with whom a file is shared that it has another fingerprint.
+    ///
+    /// Each notice costs two commands, so typing sends none, and a file with very many recipients
+    /// informs only some. The others find the new content once they accept the share.
+    func fingerprintChanged(from before: Item, to item: Item) throws(StoreError) {
+        guard !self.isTyping, let hash = item.file?.fingerprint, hash != before.file?.fingerprint
+        else { return }
+        let grants = self.entry.view.scan(Tables.grants.prefix(self.name, item.number))
+        for _ in 0..<Self.maxRefreshedShares {
+            guard self.entry.hasSpareRows, let recipient = try grants.next()?.fields().2,
+                try self.entry.view.clusterVersion() >= .release04
+            else { return }
+            guard let grant = try self.view.grant(on: item.number, to: recipient) else { continue }
+            try self.queueNotice(to: recipient, of: grant.role, on: item, by: grant.grantedBy)
+        }
+    }
+
+    private static let maxRefreshedShares = 100
 }

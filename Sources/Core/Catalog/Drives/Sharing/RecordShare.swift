@@ -34,8 +34,10 @@ import Wire
             revoked: notice.role == nil ? entry.now : nil, state: current?.state ?? .pending,
             answers: current?.answers ?? [])
         try entry.set(key, to: share)
-        // Whoever has declined a share isn't woken by its sender's changes.
-        if share.state != .declined || share.revoked != nil || !share.answers.isEmpty {
+        // Nobody is woken by a new fingerprint, nor by the sender's changes to a declined share.
+        let isRefresh =
+            current?.notice.role == notice.role && current?.notice.fingerprint != notice.fingerprint
+        if !isRefresh, share.state != .declined || share.revoked != nil || !share.answers.isEmpty {
             entry.invalidateAccount(of: notice.recipient)
         }
         if current == nil, notice.role != nil {

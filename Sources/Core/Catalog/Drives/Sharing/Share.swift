@@ -31,15 +31,19 @@ import Wire
         case revokedUnanswered = 3
     }
 
-    /// Returns the share's key in the index by stage and sender.
+    /// Returns the share's keys in the index by stage and sender, and in that by fingerprint.
     ///
     /// That order lets `SharesQuery` skip the rest of one sender's unanswered shares, so that a
     /// flood from one user can't bury those of the others.
-    func indexKey(in recipient: BucketName) -> RowKey<Void> {
+    func indexKeys(in recipient: BucketName) -> [RowKey<Void>] {
         var stage: Stage = self.revoked == nil ? .unanswered : .revokedUnanswered
         if self.state != .pending || !self.answers.isEmpty { stage = .answered }
         let item = (self.recorded, self.notice.item.drive, self.notice.item.number)
-        return Tables.sharesBySender[recipient, (stage, self.notice.sharedBy), item]
+        var keys = [Tables.sharesBySender[recipient, (stage, self.notice.sharedBy), item]]
+        if let hash = self.notice.fingerprint {
+            keys.append(Tables.sharesByFingerprint[recipient, hash, item])
+        }
+        return keys
     }
 
     /// Returns the share with one user's answer as its state.

@@ -17,6 +17,8 @@ import Wire
     public let sharedBy: UserName
     /// The change number in the drive. A later notice supersedes an earlier one.
     public let change: VersionID
+    /// A file's `StoredFile.fingerprint`. It only says where to look. See `SharedFingerprintQuery`.
+    @Limit(32...32) public var fingerprint: [UInt8]?
 
     var key: RowKey<Self> { Tables.shareNotices[self.item.drive, self.item.number, self.recipient] }
 }

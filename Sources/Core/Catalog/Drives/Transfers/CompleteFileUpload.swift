@@ -63,6 +63,12 @@ import Wire
             if upload.plan.mode != .uneven { try entry.uploads.abort(name) }
             throw DriveRefusal.contentMismatch
         }
+        // The upload stays open for the same reason, and the right parts can still complete it.
+        if let declared = upload.plan.details.fingerprint?.sha256,
+            self.sha256 ?? declared != declared
+        {
+            throw DriveRefusal.contentMismatch
+        }
         let place = try upload.place(at: self.path, for: self.subject, in: tree)
         let size = upload.plan.sizeBytes
         let replaced = place.item?.file?.head.version

@@ -27,9 +27,17 @@ import Wire
         guard self.subject.link == nil || self.plan.details.fingerprint == nil else {
             throw DriveRefusal.forbidden
         }
+        let known = try self.identicalFile(in: tree)
+        if let declared = self.plan.details.fingerprint?.sha256,
+            known?.head.sha256 ?? declared != declared
+        {
+            throw DriveRefusal.contentMismatch
+        }
         var upload = try self.open(in: tree)
         // If the file can't be stored yet, the upload stays open.
-        try DriveRefusal.catching(as: { _ in }) { try self.finishIfKnown(&upload, in: tree) }
+        try DriveRefusal.catching(as: { _ in }) {
+            if let known { try self.finish(&upload, with: known, in: tree) }
+        }
         try upload.holdDescription(in: tree)
         return .fileUploadOpened(upload)
     }
@@ -168,11 +176,12 @@ import Wire
         return upload
     }
 
-    /// Finishes the upload with the content of a file that the subject may read, if there is one.
+    /// Finishes the upload with the content of a file that the subject may read.
     /// Attributes and details are the upload's own.
-    private func finishIfKnown(_ upload: inout FileUpload, in tree: DriveTree) throws {
+    private func finish(_ upload: inout FileUpload, with known: StoredFile, in tree: DriveTree)
+        throws
+    {
         let (entry, size) = (tree.entry, self.plan.sizeBytes)
-        guard let known = try self.identicalFile(in: tree) else { return }
         let place = try upload.place(at: nil, for: self.subject, in: tree)
         let sharedBytes = place.item?.file?.head.manifest == known.head.manifest ? size : 0
         let progress = try entry.view.progress(of: UploadName(bucket: self.drive, id: upload.id))
@@ -256,6 +265,7 @@ import Wire
             throw DriveRefusal.locked
         }
         try found.requireStorable(if: .none, createsParents: self.createsParents)
+        try found.requireSpelling(of: self.path)
         if self.plan.forbids(replacing: found.item) { throw DriveRefusal.changed }
     }
 }

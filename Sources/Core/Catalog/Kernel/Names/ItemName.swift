@@ -101,6 +101,8 @@ extension ItemName: WireMessage {
     @Label("from") public private(set) var start: ItemNumber = .root
     /// The path's components. If there are none, the path refers to `start` itself.
     @Label("_") @Limit(CatalogLimits.itemDepth) public private(set) var names: [ItemName] = []
+    /// What a write to this path requires of the names that exist. It is never stored.
+    public var spelling: Spelling = .anyCase
 }
 
 extension ItemPath {

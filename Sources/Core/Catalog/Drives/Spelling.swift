@@ -1,0 +1,40 @@
+import Wire
+
+/// Whether a write may use an item whose name differs from the path's in case or normalization.
+///
+/// `Makefile` and `makefile` are one name in a drive, but two to S3 and to `holdfast put`. Storing
+/// the second would replace the first, and `docs/a` would be listed as `Docs/a`. Such clients get
+/// `DriveRefusal.spelledDifferently` instead. The command checks, so no race gets past that.
+public enum Spelling: UInt8, WireMessage {
+    case anyCase = 0
+    case exact = 1
+    /// Like `exact`, but a file with equal content may be replaced. That is how S3 clients rename,
+    /// so the edge then gives the file the new spelling.
+    case exactUnlessSameContent = 2
+}
+
+extension FoundPath {
+    /// Checks the existing names against the path that was resolved. See `Spelling`.
+    ///
+    /// - Parameter hasContent: Whether an existing file has the content that is being written.
+    func requireSpelling(
+        of path: ItemPath, hasContent: (StoredFile) -> Bool = { _ in false }
+    ) throws(DriveRefusal) {
+        guard path.spelling != .anyCase else { return }
+        let names = path.names.dropLast(self.missing.count)
+        for (item, name) in zip(self.items.suffix(names.count), names)
+        where item.name.utf8 != name.utf8 {
+            guard path.spelling == .exactUnlessSameContent, let file = item.file, hasContent(file)
+            else { throw .spelledDifferently }
+        }
+    }
+}
+
+extension StoredFile {
+    /// Returns whether either hash proves that the file has some content.
+    func has(contentHash: [UInt8]?, sha256: [UInt8]?) -> Bool {
+        self.hasTrustedHashes
+            && (contentHash != nil && contentHash == self.details.contentHash
+                || sha256 != nil && sha256 == self.head.sha256)
+    }
+}
