@@ -11,9 +11,8 @@ struct HistoryRound {
     struct Accounts {
         /// The ID of the owner's folder that the editor may change.
         let shared: String
-        /// The owner's app password, which is what a device has too, and their access key.
+        /// The owner's app password, which is what a device has too.
         let device: APIClient
-        let s3: APIClient
     }
 
     private enum Way: CaseIterable { case put, webDAV, s3, upload, batch, rename, save }
@@ -84,7 +83,7 @@ struct HistoryRound {
                 bytes, to: id, keepsVersion: self.chance(0.2), self.model, through: clients.edge())
             guard isSaved else { throw APIClient.StepError(step: "saving \(path)") }
         } else if way == .s3, user.name == self.owner.name, let top = folder["path"]?.text {
-            try await clients.call(self.accounts.s3, "PUT", "/\(top)/\(name)", body: bytes)
+            try await clients.call(user, "PUT", "/\(top)/\(name)", body: bytes)
         } else if way == .upload {
             let plan: JSONValue = ["path": .text(path), "size": size, "signed_urls": false]
             let id = try await clients.call(user, "POST", "/v1/uploads", plan).id

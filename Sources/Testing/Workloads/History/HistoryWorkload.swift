@@ -32,11 +32,9 @@ final class HistoryWorkload: SimulatedWorkload, @unchecked Sendable {
         let shared = try await clients.call(owner, "POST", "/v1/folders", path).id
         try await clients.share(shared, of: owner, with: clients.users[1])
         let session = try await clients.call(owner, "POST", "/v1/me/file-sessions", [:])
-        let key = try await clients.call(owner, "POST", "/v1/access-keys", [:])
         self.accounts = HistoryRound.Accounts(
             shared: shared,
-            device: APIClient(of: clients.cluster, token: session["token"]?.text ?? ""),
-            s3: owner.with(accessKey: key.id, secret: key["secret"]?.text ?? ""))
+            device: APIClient(of: clients.cluster, token: session["token"]?.text ?? ""))
     }
 
     func run(until end: Instant) async throws {

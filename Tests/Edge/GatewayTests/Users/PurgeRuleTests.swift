@@ -68,8 +68,8 @@ import Testing
         }
     }
 
-    @Test func `an access key reaches neither versions nor the trash`() throws {
-        try APIClient.run(nodeCount: 1) { ada, _ in
+    @Test(.ci) func `an access key reaches neither versions nor the trash`() throws {
+        try APIClient.run(nodeCount: 1, hasAllSlots: true) { ada, _ in
             let history = try await History(of: ada)
             let key = try await ada.expect(201, "POST access-keys")
             let s3 = ada.anonymous.with(accessKey: key.string("id"), secret: key.string("secret"))
