@@ -30,6 +30,24 @@ let uncheckedText = [
     "Programs/holdfast/JSONLine.swift",
 ]
 
+/// The only code that may create a `Subject`.
+private let subjectSources = [
+    // A credential, for its holder.
+    "Edge/Gateway/Credentials/", "Edge/Gateway/Users/SignedInUser+Subject.swift",
+    "Core/Catalog/Drives/Sharing/ShareLink.swift", "Edge/DriveAccess/DriveAccess+ShareLinks.swift",
+    // A user's stored job, webhook or mail, for that user.
+    "Edge/DriveAccess/DriveJobs.swift", "Cluster/Integrations/Webhooks/WebhookDispatch.swift",
+    "Cluster/Integrations/Mail/MailComposer.swift",
+    // They work out what somebody may do, or name them in a log, and do nothing as them.
+    "Core/Catalog/Drives/Subject.swift", "Core/Catalog/Drives/FileVersionsQuery.swift",
+    "Core/Catalog/Drives/Claims/HeldClaims.swift",
+    "Core/Catalog/Drives/Audit/OpenEntry+Audit.swift",
+    "Edge/Gateway/Explanations/AccessExplainer.swift",
+    // The system's and the operator's own work, which has no user as its requester.
+    "Edge/DriveAccess/BackgroundWork.swift", "Edge/DriveAccess/Search/TextIndexing.swift",
+    "Programs/Backup/Restore/RestoreTarget.swift", "Testing/",
+]
+
 let bans: [Ban] = [
     Ban(
         pattern: #"\bTask\s*[({]|\bTask<.*>\s*[({]|Task\.detached|Task\.sleep|Task\.init"#,
@@ -77,6 +95,11 @@ let bans: [Ban] = [
             "Sources/Edge/DriveAccess/ReadPermission.swift",
             "Sources/Edge/Gateway/ClusterView.swift", "Sources/Testing/",
         ]),
+    Ban(
+        pattern: #"\bSubject(\.init)?\(|\bMembership\(\.|\bowner\.subject\b"#
+            + #"|\b(Item|Drive|Thumbnail)Query\(.*\bfor: owner\)"#,
+        reason: "only a credential creates a Subject: pass the requester's on, or use OwnerQueries",
+        allowedIn: subjectSources.map { "Sources/\($0)" }),
     Ban(pattern: #"@testable"#, reason: "tests see what `package` shows"),
     Ban(
         pattern: #"@_spi\(Testing\) import"#, reason: "only its owner may change that state",

@@ -1620,8 +1620,8 @@ paths:
       summary: Rename or move a file or folder, within a drive or to another one
       description: >
         A file that is replaced keeps its ID, versions, shares and links. The source goes to the trash if it has any
-        of its own. In a move to another drive, files get new IDs and keep their versions, and their links are
-        revoked.
+        of its own. In a move to another drive, files get new IDs and keep their versions, and their links and
+        grants are revoked.
       parameters:
         - {$ref: "#/components/parameters/ifMatch"}
         - {$ref: "#/components/parameters/prefer"}
@@ -3428,7 +3428,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/jobs:
     get:
-      summary: List the user's running and finished copy, move and rewind jobs
+      summary: List the user's running copy, move and rewind jobs, and the latest that ended within a day
       responses:
         "200":
           description: The jobs
@@ -3440,6 +3440,25 @@ paths:
                 properties:
                   jobs: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/Job"}}
         default: {$ref: "#/components/responses/Problem"}
+    post:
+      summary: Copy or move several items into a folder, as one job
+      description: >-
+        The items keep their names. One that can't be transferred, for example because its name is taken, stays where
+        it is, and the job goes on and ends as `failed`. A full drive stops the job. Items that are done stay done.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [kind, ids, parent_id]
+              properties:
+                kind: {type: string, enum: [copy, move], description: A move must be to another drive}
+                ids: {type: array, minItems: 1, maxItems: 2500, items: {type: string}, description: Items of one drive}
+                parent_id: {type: string, description: The ID of the destination folder}
+      responses:
+        "202": {$ref: "#/components/responses/Job"}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/jobs/{id}:
     get:
       summary: Get a job's progress
@@ -3450,6 +3469,16 @@ paths:
           description: The job
           content:
             application/json: {schema: {$ref: "#/components/schemas/Job"}}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      summary: Cancel a job
+      description: >-
+        It stops within a second, removes a partly copied folder, and then has the status `canceled`. A job that has
+        ended stays as it is.
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}}
+      responses:
+        "204": {description: The job was told to stop}
         default: {$ref: "#/components/responses/Problem"}
   /v1/audit:
     get:
@@ -4701,18 +4730,22 @@ components:
     Job:
       type: object
       required:
-        [id, status, kind, undo_to, name, source_id, parent_id, file_id, detail, items, total_items, bytes, total_bytes,
-         created_at, updated_at]
+        [id, status, kind, undo_to, name, selected, source_id, parent_id, file_id, detail, items, total_items, bytes,
+         total_bytes, created_at, updated_at]
       properties:
         id: {type: string}
-        status: {type: string, enum: [running, finished, failed]}
+        status: {type: string, enum: [running, finished, failed, canceled]}
         kind: {type: string, enum: [copy, move, rewind]}
         undo_to: {type: string, format: date-time, nullable: true, description: Rewind to this time to undo a rewind}
         name: {type: string, description: The name of the result}
+        selected:
+          type: integer
+          nullable: true
+          description: The number of items in a selection. `name` and `source_id` are the first one's, and `file_id` is the folder
         source_id: {type: string}
         parent_id: {type: string, description: The destination folder}
         file_id: {type: string, nullable: true, description: The ID of the result}
-        detail: {type: string, nullable: true, description: Why the job failed}
+        detail: {type: string, nullable: true, description: "Why the job failed, and where it stopped"}
         items: {$ref: "#/components/schemas/Size"}
         total_items: {$ref: "#/components/schemas/Size"}
         bytes: {$ref: "#/components/schemas/Size"}

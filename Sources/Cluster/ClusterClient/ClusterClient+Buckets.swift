@@ -24,7 +24,8 @@ extension ClusterClient {
         of owner: UserName, deadline: Instant
     ) async throws(ClusterError) -> DriveUsage? {
         guard !UserName.reserved.contains(owner.text) else { return nil }
-        return try await self.query(DriveQuery(owner.drive, for: owner), deadline: deadline).found
+        let query = OwnerQueries(about: owner.drive, ownedBy: owner).usage
+        return try await self.query(query, deadline: deadline).found
     }
 
     /// Reserves quota at a drive and passes it to the bucket. Returns the drive's answer.

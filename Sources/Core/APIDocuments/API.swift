@@ -201,6 +201,8 @@ public enum API {
 
     public static let listJobs = Endpoint<Void, DocumentList<JobDocument>>(.get, "jobs")
     public static let getJob = Endpoint<Void, JobDocument>(.get, "jobs/{}")
+    public static let createJob = Endpoint<Requests.Selection, JobDocument>(.post, "jobs")
+    public static let cancelJob = Endpoint<Void, Void>(.delete, "jobs/{}")
     public static let listAudit = Endpoint<Void, AuditDocument>(.get, "audit")
     public static let listActivity = Endpoint<Void, ItemActivityDocument>(.get, "files/{}/activity")
     public static let listTrash = Endpoint<Void, TrashDocument>(.get, "trash")

@@ -148,6 +148,7 @@ import Primitives
     public let kind: String
     public let undoTo: String?
     public let name: String
+    public let selected: UInt64?
     public let sourceID: String
     public let parentID: String
     public let fileID: String?

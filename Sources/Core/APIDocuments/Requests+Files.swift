@@ -26,6 +26,16 @@ extension Requests {
         public var replace: Bool?
     }
 
+    /// `POST /v1/jobs`.
+    @Memberwise public struct Selection: RequestDocument {
+        /// The most IDs that one request may have.
+        public static let maxCount = 2_500
+
+        public let kind: String
+        public let ids: [String]
+        public let parentID: String
+    }
+
     /// `POST /v1/trash/{id}/restore`.
     @Memberwise public struct Restore: RequestDocument {
         public static let isOptional = true

@@ -16,8 +16,8 @@ import Primitives
 /// - It is deleted only if its change number, which also covers everything below a folder, is still
 ///   the one from before the copy. An edit that the copy may have missed keeps it in place.
 /// - It goes to the trash, so whatever the copy lacks can still be restored.
-/// - Its links are revoked before it is deleted, so that restoring it never revives them. A link
-///   that is created meanwhile counts as an edit.
+/// - Its links and grants are revoked before it is deleted, so that restoring it never revives
+///   them. One that is created meanwhile counts as an edit.
 /// - Each step runs with the mover's own permissions.
 ///
 /// For example, ada moves plan.txt, whose change number is 500, over a file in a team's drive.
@@ -58,7 +58,7 @@ extension DriveAccess {
     /// Moves an item to another drive.
     ///
     /// The item is copied, and the source goes to the trash once the copy is complete. Old versions
-    /// move with it, and links are revoked. A file that is replaced gets only the current content.
+    /// move with it, and shares are revoked. A file that is replaced gets only the current content.
     ///
     /// - Throws: `DriveRefusal.changed` if the source changed during the copy.
     package func move(_ copy: Copy, on loop: any EventLoop) async throws -> LocatedItem {
@@ -86,9 +86,12 @@ extension DriveAccess {
     /// Copies the old versions that the user may read to a file's copy in another drive, newest
     /// first, until that drive's allowance is full. The source keeps all of them, and is alone in
     /// keeping those that virus scanning withholds.
+    ///
+    /// - Returns: Whether the copy has all versions.
+    @discardableResult
     func copyVersions(
         of source: DriveItem, to target: DriveItem, by mover: LiveSubject, on loop: any EventLoop
-    ) async throws {
+    ) async throws -> Bool {
         let path = ItemPath(from: source.number)
         var subject = try await mover.current(deadline: self.stepDeadline)
         // Each version comes with the users and teams that may read it, and the import records
@@ -96,6 +99,7 @@ extension DriveAccess {
         let versions = try await self.all(
             FileVersionsQuery(of: path, in: source.drive, for: subject, includesReaders: true),
             deadline: self.stepDeadline)
+        var isComplete = versions.count < CatalogLimits.listPage
         for (rank, version) in versions.enumerated() {
             // A long history takes time. A mover who is disabled or leaves a team meanwhile must
             // not go on reading with the old memberships.
@@ -112,6 +116,7 @@ extension DriveAccess {
                 // The version has expired since it was listed.
                 continue
             } catch Denial.quarantined {
+                isComplete = false
                 continue
             }
             guard let object = found.object else { continue }
@@ -120,19 +125,22 @@ extension DriveAccess {
             } catch {
                 // An import evicts nothing from the target. The older versions stay with the
                 // source.
-                if error as? DriveRefusal == .trashFull { return }
+                if error as? DriveRefusal == .trashFull { return false }
                 // An edge that failed during this move has already copied it.
                 guard error as? DriveRefusal == .nameTaken else { throw error }
             }
         }
+        return isComplete
     }
 
-    /// Finishes a move to another drive: revokes the source's links, and moves it to the trash.
+    /// Finishes a move to another drive: revokes the source's shares, and moves it to the trash.
     ///
+    /// - Parameter isMoved: See `DeleteItem.isMoved`.
     /// - Throws: `DriveRefusal.changed` if the source has changed since `change`. It then stays in
     ///   place.
     func deleteMoved(
-        _ source: DriveItem, unchangedSince change: VersionID, by subject: Subject
+        _ source: DriveItem, unchangedSince change: VersionID, by subject: Subject,
+        isMoved: Bool = false
     ) async throws {
         var subject = subject
         // Moving many files out of one's own drive isn't reported as a suspicious mass change.
@@ -142,11 +150,14 @@ extension DriveAccess {
         // stays without its links is safer than one in the trash that still has them.
         try await drive.checkLocks(toRemove: path)
         try await self.revokeLinks(belowMoved: source, by: subject, beforeDeleting: change)
-        try await drive.delete(path, precondition: .change(change))
+        _ = try await drive.change(
+            DeleteItem(
+                path, in: source.drive, by: subject, precondition: .change(change),
+                isMoved: isMoved))
     }
 
-    /// Revokes the links into a move's source. Without `change`, it does nothing unless the subject
-    /// has deleted the source.
+    /// Revokes the links and grants in a move's source. Without `change`, it does nothing unless
+    /// the subject has deleted the source.
     ///
     /// - Throws: With `change`, the `DriveRefusal` that a deletion at that change number would get.
     func revokeLinks(

@@ -302,7 +302,8 @@ package final class DriveAccess: Sendable {
     func usage(of drive: BucketName, deadline: Instant) async throws -> DriveUsage? {
         let owner = try await self.objects.buckets.owner(of: drive, deadline: deadline)
         guard let user = UserName(owner.text) else { return nil }
-        return try await self.query(DriveQuery(drive, for: user), deadline: deadline)
+        return try await self.query(
+            OwnerQueries(about: drive, ownedBy: user).usage, deadline: deadline)
     }
 
     /// Returns the size at which to cut off a body without a length, which no preflight can judge.

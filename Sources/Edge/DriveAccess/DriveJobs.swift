@@ -3,32 +3,31 @@ import ClusterClient
 import IORuntime
 import ObjectAccess
 import Primitives
-import Synchronization
 import Wire
 
-/// Runs folder copies, moves between drives and rewinds as jobs, which can outlive their request
-/// and their edge.
+/// Starts, lists and resumes jobs: folder copies, moves between drives, and rewinds. They can
+/// outlive their request and their edge, and act under a `JobCredential`.
 ///
 /// Methods throw a `DriveRefusal` if the drive rejects the operation, and an `AccessError` if the
 /// cluster fails it.
 package struct DriveJobs: Sendable {
-    /// The number of files that are copied concurrently.
-    private static let maxConcurrency = 8
+    /// The number of selected items that are looked up in one call.
+    private static let itemsPerLookup = 100
 
+    /// Bound to the authorization of the request that starts or lists jobs.
     private let drives: DriveAccess
-    /// Like `drives`, but bound to the authorization of the request that starts a job.
-    private let authorized: DriveAccess
     private let subject: Subject
-    private let live: LiveSubject
     private let loop: any EventLoop
 
     package init(_ drives: DriveAccess, for subject: Subject, on loop: any EventLoop) {
-        // A job outlives its request. It stops when its user is disabled or loses the permission.
-        self.drives = drives.asSystem
-        self.authorized = drives
+        self.drives = drives
         self.subject = subject
-        self.live = LiveSubject(subject, drives.asSystem)
         self.loop = loop
+    }
+
+    private var signIn: DriveJob.SignIn? {
+        guard case .request(let authorization) = self.drives.authority else { return nil }
+        return authorization.limits.signIn
     }
 
     /// Starts a copy or move in the background. Returns once the job is recorded.
@@ -42,22 +41,51 @@ package struct DriveJobs: Sendable {
                 createsParents: createsParents))
     }
 
+    /// Starts to copy or move items of one drive into a folder, as one job. Returns once that is
+    /// recorded. The cluster must have `ClusterVersion.release04`.
+    ///
+    /// - Parameter selection: Between 1 and `CatalogLimits.itemsPerSelection` different items.
+    package func start(
+        _ selection: [ItemNumber], in drive: BucketName, into target: DriveItem, isMove: Bool
+    ) async throws -> DriveJob {
+        let folder = try await self.drives.drive(target.drive, for: self.subject)
+            .find(ItemPath(from: target.number)).located
+        var (first, items, bytes) = (Item?.none, UInt64(0), UInt64(0))
+        for batch in selection.batches(of: Self.itemsPerLookup) {
+            let queries = batch.map { ItemQuery(ItemPath(from: $0), in: drive, for: self.subject) }
+            for found in await self.drives.query(all: queries, deadline: self.drives.stepDeadline) {
+                let source = try found.get().located
+                guard source.isPresent else { throw DriveRefusal.noSuchItem }
+                try Self.check(folder, takes: source.item, isSameDrive: drive == target.drive)
+                first = first ?? source.item
+                items &+= source.item.treeCount
+                bytes &+= source.item.bytes
+            }
+        }
+        guard let first else { throw DriveRefusal.noSuchItem }
+        var job = try await self.job(
+            first, in: drive, to: target, named: first.name, isMove: isMove, totals: (items, bytes))
+        (job.selectedCount, job.remaining) = (UInt32(selection.count), selection)
+        return try await self.run(job)
+    }
+
     /// Runs a copy or move to completion, and returns the new item. That of a folder is first
     /// recorded as a job, so that another edge can resume it.
     func finish(_ copy: DriveAccess.Copy, of source: LocatedItem) async throws -> LocatedItem {
         let job = try await self.prepare(
             source, in: copy.sourceDrive, to: copy.target, in: copy.targetDrive,
             isMove: copy.isMove, createsParents: copy.createsParents)
-        let record = JobRecord(job, self.drives, self.policy(for: source), on: self.loop)
-        _ = try await record.write()
-        let result = try await self.finish(record).get()
-        return try await self.drives.drive(copy.targetDrive, for: self.current())
-            .find(ItemPath(from: result)).located
-    }
-
-    private func policy(for source: LocatedItem) -> JobRecord.Policy {
         // A file is copied atomically. Another edge wouldn't know the scope of a session or link.
-        source.item.isFolder && self.subject.scope == nil ? .whileAwaited : .never
+        // Such work has no record, and ends with its request's credential.
+        let isRecorded = source.item.isFolder && self.subject.scope == nil
+        let record = JobRecord(
+            job, self.drives.asSystem, isRecorded ? .whileAwaited : .never, on: self.loop)
+        _ = try await record.write()
+        let drives = isRecorded ? self.drives(for: record).drives : self.drives
+        let run = CopyJob(record, drives, for: self.subject, on: self.loop)
+        let result = try await run.finish().get()
+        return try await self.drives.drive(copy.targetDrive, for: run.current())
+            .find(ItemPath(from: result)).located
     }
 
     private func prepare(
@@ -69,39 +97,50 @@ package struct DriveJobs: Sendable {
             try await self.drives.drive(drive, for: self.subject).checkRemoval(of: source.item)
         }
         let above = ItemPath(from: target.start, target.names.dropLast())
+        let destination = self.drives.drive(targetDrive, for: self.subject)
         let folder =
             createsParents && !above.names.isEmpty
-            ? try await self.authorized.drive(targetDrive, for: self.subject)
-                .createFolder(above, createsParents: true)
-            : try await self.drives.drive(targetDrive, for: self.subject)
-                .find(above).located
-        guard folder.item.isFolder else { throw DriveRefusal.wrongKind }
-        guard folder.role >= .editor else { throw DriveRefusal.forbidden }
-        if drive == targetDrive,
-            folder.item.number == source.item.number
-                || folder.folders.contains(where: { $0.number == source.item.number })
-        {
-            throw DriveRefusal.insideItself
-        }
+            ? try await destination.createFolder(above, createsParents: true)
+            : try await destination.find(above).located
+        try Self.check(folder, takes: source.item, isSameDrive: drive == targetDrive)
         do {
-            _ = try await self.drives.drive(targetDrive, for: self.subject)
-                .find(target)
+            _ = try await self.drives.asSystem.drive(targetDrive, for: self.subject).find(target)
             throw DriveRefusal.nameTaken
         } catch DriveRefusal.noSuchItem {
             // The name is free.
         }
-        try await self.authorize()
+        let job = try await self.job(
+            source.item, in: drive, to: DriveItem(folder.item.number, in: targetDrive), named: name,
+            isMove: isMove, totals: (source.item.treeCount, source.item.bytes))
         if drive != targetDrive {
             self.drives.reads.noteCopy(of: source.item, in: drive, by: self.subject, on: self.loop)
         }
-        let sums = source.item.sums
-        return DriveJob(
+        return job
+    }
+
+    private static func check(_ folder: LocatedItem, takes item: Item, isSameDrive: Bool) throws {
+        guard folder.item.isFolder else { throw DriveRefusal.wrongKind }
+        guard folder.role >= .editor else { throw DriveRefusal.forbidden }
+        let path = [folder.top, folder.item.number] + folder.folders.map(\.number)
+        if isSameDrive, path.contains(item.number) { throw DriveRefusal.insideItself }
+    }
+
+    /// Creates a job, provided that the request is still authorized.
+    private func job(
+        _ source: Item, in drive: BucketName, to target: DriveItem, named name: ItemName,
+        isMove: Bool, totals: (items: UInt64, bytes: UInt64)
+    ) async throws -> DriveJob {
+        let (metadata, deadline) = (self.drives.objects.metadata, self.drives.stepDeadline)
+        var job = DriveJob(
             self.drives.environment.randomNumber(), of: self.subject.user,
-            started: self.drives.clusterTime,
-            source: DriveItem(source.item.number, in: drive), sourceChange: source.item.change,
-            target: DriveItem(folder.item.number, in: targetDrive), name: name, isMove: isMove,
-            totalItems: (sums?.files ?? 0) + (sums?.folders ?? 0) + 1,
-            totalBytes: source.item.bytes)
+            started: self.drives.clusterTime, source: DriveItem(source.number, in: drive),
+            sourceChange: source.change, target: target, name: name, isMove: isMove,
+            totalItems: totals.items, totalBytes: totals.bytes)
+        if try await metadata.cluster.hasReached(.release04, by: deadline) {
+            (job.isMarked, job.signIn) = (true, self.signIn)
+        }
+        try await metadata.authorizeJob(deadline: deadline)
+        return job
     }
 
     /// Starts a rewind in the background. Returns once the job is recorded.
@@ -118,19 +157,19 @@ package struct DriveJobs: Sendable {
             if job.source == folder, running.time == rewind.times.time { return job }
             throw DriveRefusal.rewindInProgress
         }
-        try await self.authorize()
-        var job = DriveJob(
-            self.drives.environment.randomNumber(), of: self.subject.user,
-            started: self.drives.clusterTime,
-            source: folder, sourceChange: item.change, target: folder,
-            name: item.number == .root ? ItemName(drive.text) ?? item.name : item.name,
-            isMove: false, totalItems: UInt64(rewind.plan.rounds.joined().count), totalBytes: 0)
+        var job = try await self.job(
+            item, in: drive, to: folder,
+            named: item.number == .root ? ItemName(drive.text) ?? item.name : item.name,
+            isMove: false, totals: (UInt64(rewind.plan.rounds.joined().count), 0))
         job.rewind = rewind.times
         return try await self.run(job, plan: rewind.plan)
     }
 
-    private func authorize() async throws {
-        try await self.authorized.objects.metadata.authorizeJob(deadline: self.drives.stepDeadline)
+    /// Tells a job to end, which it does within a second. The cluster must have
+    /// `ClusterVersion.release04`.
+    package func cancel(_ job: DriveJob) async throws {
+        _ = try await self.drives.submit(
+            CancelJob(job.id, of: self.subject.user), deadline: self.drives.stepDeadline)
     }
 
     /// Returns the user's jobs as last recorded, and resumes those whose edge has stopped updating
@@ -171,222 +210,58 @@ package struct DriveJobs: Sendable {
     private func run(
         _ job: DriveJob, plan: RewindPlan? = nil, isResumed: Bool = false
     ) async throws -> DriveJob {
-        let record = JobRecord(job, self.drives, .always, isResumed: isResumed, on: self.loop)
+        let record = JobRecord(
+            job, self.drives.asSystem, .always, isResumed: isResumed, on: self.loop)
         guard try await record.write() else {
             throw AccessError.unavailable("another edge has taken over the job")
         }
-        let begun = record.job
+        let (begun, (drives, authorization)) = (record.job, self.drives(for: record))
         self.loop.spawn(for: .current.detached) {
-            guard let time = job.rewind?.time else { return _ = await self.finish(record) }
-            let rewind = FolderRewind(job.source, self.drives, for: self.subject)
-            await record.end(await rewind.run(plan, to: time, record))
+            // The credential may have ended while no edge ran the job. A denial is final, and ends
+            // the job at its first command. Without an answer, that command asks again.
+            if isResumed { try? await authorization.recheck(by: drives.stepDeadline) }
+            guard let time = job.rewind?.time else {
+                _ = await CopyJob(record, drives, for: self.subject, on: self.loop).finish()
+                return
+            }
+            let rewind = FolderRewind(job.source, drives, for: self.subject)
+            await record.end(as: await rewind.run(plan, to: time, record))
         }
         return begun
     }
 
-    /// Returns the job's user with their current teams.
-    private func current() async throws -> Subject {
-        try await self.live.current(deadline: self.drives.stepDeadline)
+    /// Returns the services that work for as long as a job's credential does.
+    private func drives(for record: JobRecord) -> (drives: DriveAccess, by: Authorization) {
+        let (job, system) = (record.job, self.drives.asSystem)
+        let signIn = record.isResumed ? job.signIn : self.signIn
+        let authorization = JobCredential(drives: system, job: job, epoch: signIn?.epoch)
+            .authorization(on: self.loop)
+        return (DriveAccess(system, authorization: authorization), authorization)
     }
 
-    private func finish(_ record: JobRecord) async -> Result<ItemNumber, any Error> {
-        var progress = record.job
-        progress.items = 0
-        progress.bytes = 0
-        let result: Result<ItemNumber, any Error>
-        var isCopied = false
-        do {
-            var skipped = SkippedFiles()
-            let copy = try await self.copy(&progress, record, &skipped)
-            if let verdict = skipped.first?.verdict {
-                progress.state = .failed(reason: await self.finish(progress, without: skipped))
-                await record.end(progress)
-                return .failure(Denial.partial(.quarantined(verdict)))
-            }
-            isCopied = true
-            if progress.isMove { try await self.deleteSource(of: progress) }
-            progress.state = .finished(result: copy)
-            result = .success(copy)
-        } catch {
-            // After a cluster error, deleting the source may still have succeeded.
-            let mayBeDone = isCopied && !(error is DriveRefusal)
-            let rest =
-                mayBeDone
-                ? ". Everything was copied, but the originals may not have been removed"
-                : await self.rollBack(progress, record, after: error)
-            progress.state = .failed(
-                reason: "\(Self.reason(error))\(rest)".prefix(bytes: CatalogLimits.jobReasonBytes))
-            result = .failure(error)
-        }
-        await record.end(progress)
-        return result
-    }
-
-    /// Ends a job that has copied all but some files, and returns what to say to the user. The copy
-    /// stays whatever happens, since some originals may be gone.
-    private func finish(_ job: DriveJob, without skipped: SkippedFiles) async -> String {
-        var done = job.isMove ? "The other files were moved" : "The other files were copied"
-        do {
-            if job.isMove { try await skipped.deleteOthers(of: job, self.drives, by: self.live) }
-        } catch { done = "The other files were copied, but not all originals were removed" }
-        return "\(done). \(skipped.summary)".prefix(bytes: CatalogLimits.jobReasonBytes)
-    }
-
+    /// Tells the user why a job has failed, without a final period.
     static func reason(_ error: any Error) -> String {
-        if case .quarantined(let verdict)? = error as? Denial { return verdict.explanation }
+        let lost = "An item was deleted in the meantime, or you no longer have access to it"
+        if let denial = error as? Denial {
+            return switch denial.rule {
+            case .quarantined(let verdict): verdict.explanation
+            case .ended(_, _, .passwordChanged): "The password was changed"
+            case .userInactive: "The account was disabled"
+            case .failed(let reason): reason
+            case _: lost
+            }
+        }
         return switch error as? DriveRefusal {
-        case .noSuchItem, .noSuchDrive, .forbidden:
-            "An item was deleted in the meantime, or you no longer have access to it"
+        case .noSuchItem, .noSuchDrive, .forbidden: lost
         case .quotaExceeded, .trashFull: "The drive is full"
         case .changed: "The item changed while it was being copied"
         case let refusal?: refusal.description
         case nil: "The operation failed: \(error)"
         }
     }
+}
 
-    /// Finishes a move. A source that has changed since the copy began stays in place.
-    private func deleteSource(of job: DriveJob) async throws {
-        try await self.drives.deleteMoved(
-            job.source, unchangedSince: job.sourceChange, by: try await self.current())
-    }
-
-    /// Copies a file's old versions, if the job is a move.
-    private func moveVersions(of file: Item, to copy: ItemNumber, _ job: DriveJob) async throws {
-        guard job.isMove else { return }
-        try await self.drives.copyVersions(
-            of: DriveItem(file.number, in: job.source.drive),
-            to: DriveItem(copy, in: job.target.drive), by: self.live, on: self.loop)
-    }
-
-    /// Removes a partial copy. Returns a sentence for the user about what is left.
-    private func rollBack(_ job: DriveJob, _ record: JobRecord, after error: any Error) async
-        -> String
-    {
-        // The folder is the first item, possibly created by a previous edge. A single file is
-        // copied atomically.
-        guard job.items > 0 || record.job.items > 0 else { return "" }
-        let left = ". A partial copy may remain at \(job.name) in the drive \(job.target.drive)"
-        // The client may have repeated its request after the crash, and be working in the folder.
-        let refusal = error as? DriveRefusal
-        if record.isResumed, refusal == .nameTaken || refusal == .wrongKind { return left }
-        do {
-            // If another edge has taken over the job, it needs the partial copy.
-            guard try await record.write() else {
-                return left
-            }
-            // The previous edge may have deleted some originals. See `SkippedFiles.deleteOthers`.
-            if record.isResumed, job.isMove {
-                let source = try? await self.drives.drive(job.source.drive, for: self.current())
-                    .find(ItemPath(from: job.source.number))
-                guard source?.item.change == job.sourceChange else { return left }
-            }
-            return try await FailedCopy(job, self.drives, by: self.subject).remove().description
-        } catch { return left }
-    }
-
-    private func copy(
-        _ job: inout DriveJob, _ record: JobRecord, _ skipped: inout SkippedFiles
-    ) async throws -> ItemNumber {
-        let place = ItemPath(from: job.target.number, [job.name])
-        // A job that release 0.2.0 has stored may have deleted its source, but not yet revoked its
-        // links.
-        if record.isResumed, job.isMove {
-            try await self.drives.revokeLinks(belowMoved: job.source, by: try await self.current())
-        }
-        let source = try await self.drives.drive(job.source.drive, for: self.current())
-            .find(ItemPath(from: job.source.number))
-        // A repeated request may have finished the move, so its folders must not be created again.
-        guard source.located.isPresent else { throw DriveRefusal.noSuchItem }
-        guard source.item.isFolder else {
-            let copy = try await self.copy(job, source.item, to: place)
-            job.items = 1
-            job.bytes = source.item.bytes
-            try await self.moveVersions(of: source.item, to: copy, job)
-            return copy
-        }
-        // An existing folder is ours only if this job was resumed from another edge.
-        let folder = try await self.createFolder(
-            job, like: source.item, at: place, mayExist: record.isResumed)
-        job.items = 1
-        var walk = DriveWalk(
-            job.source.number, named: "", in: job.source.drive, for: self.live, self.drives)
-        while true {
-            let entries = try await walk.next(deadline: self.drives.stepDeadline)
-            if entries.isEmpty { return folder }
-            try await self.copy(entries, into: folder, &job, &skipped)
-            try await record.report(job)
-        }
-    }
-
-    private func copy(
-        _ entries: [DriveWalk.Entry], into folder: ItemNumber, _ job: inout DriveJob,
-        _ skipped: inout SkippedFiles
-    ) async throws {
-        let wanted = job
-        var failure: (any Error)?
-        var copied: [Int] = []
-        var blocked: [(place: Int, verdict: ScanVerdict)] = []
-        func take(_ result: (Int, (any Error)?)) {
-            guard let error = result.1 else { return copied.append(result.0) }
-            if case .quarantined(let verdict)? = error as? Denial {
-                blocked.append((result.0, verdict))
-            } else {
-                failure = failure ?? error
-            }
-        }
-        await withTaskGroup(of: (Int, (any Error)?).self) { group in
-            for (place, entry) in entries.enumerated() where failure == nil {
-                if place >= Self.maxConcurrency, let result = await group.next() { take(result) }
-                group.addTask { (place, await self.copy(entry, into: folder, wanted)) }
-            }
-            while let result = await group.next() { take(result) }
-        }
-        job.items += UInt64(copied.count)
-        job.bytes += copied.reduce(0) { $0 + (entries[$1].item.file?.head.size ?? 0) }
-        if let failure { throw failure }
-        for file in blocked { try skipped.add(entries[file.place], file.verdict) }
-    }
-
-    private func copy(
-        _ entry: DriveWalk.Entry, into folder: ItemNumber, _ job: DriveJob
-    ) async -> (any Error)? {
-        let names = entry.path.splitBytes(separator: "/").compactMap { ItemName(String($0)) }
-        let place = ItemPath(from: folder, names)
-        do {
-            if entry.item.isFolder {
-                _ = try await self.createFolder(job, like: entry.item, at: place)
-            } else {
-                let copy = try await self.copy(job, entry.item, to: place)
-                try await self.moveVersions(of: entry.item, to: copy, job)
-            }
-            return nil
-        } catch { return error }
-    }
-
-    private func createFolder(
-        _ job: DriveJob, like source: Item, at place: ItemPath, mayExist: Bool = true
-    ) async throws -> ItemNumber {
-        let copy = DriveAccess.Copy(
-            ItemPath(from: source.number), in: job.source.drive, to: place, in: job.target.drive,
-            by: try await self.current(), createsParents: mayExist)
-        return try await self.drives.createFolder(copy, of: source).item.number
-    }
-
-    /// Copies a file, unless a previous edge already has.
-    private func copy(
-        _ job: DriveJob, _ item: Item, to place: ItemPath
-    ) async throws -> ItemNumber {
-        let copy = DriveAccess.Copy(
-            ItemPath(from: item.number), in: job.source.drive, to: place, in: job.target.drive,
-            by: try await self.current(), createsParents: true, isPart: true, isMove: job.isMove)
-        do {
-            return try await self.drives.copy(copy, on: self.loop).item.number
-        } catch DriveRefusal.changed {
-            let present = try await self.drives.drive(job.target.drive, for: self.current())
-                .find(place).item
-            guard let file = present.file, let wanted = item.file, file.hasBytes(of: wanted)
-            else { throw DriveRefusal.nameTaken }
-            return present.number
-        }
-    }
+extension Item {
+    /// The number of items that a copy of this one has.
+    fileprivate var treeCount: UInt64 { (self.sums.map { $0.files + $0.folders } ?? 0) + 1 }
 }

@@ -208,7 +208,7 @@ package struct DriveSearch: Sendable {
         let recipients = [self.subject.user] + self.subject.teams.map(\.team)
         let answers = await recipients.concurrentResults(limit: DriveAccess.maxCalls) {
             (recipient) async throws -> ([BucketName: String], [DriveItem]) in
-            var subject = Subject(self.subject.user)
+            var subject = self.subject
             subject.teams = self.subject.teams.filter { $0.team == recipient }
             let user = UserDrives(of: subject, self.drives, deadline: deadline)
             let drives = try await user.teamDrives()

@@ -105,19 +105,18 @@ package struct FolderRewind: Sendable {
     /// Carries out a job, and returns its final state. A step that the drive refuses is skipped.
     ///
     /// - Parameter plan: The job's plan, or `nil` to plan what another edge has left undone.
-    func run(_ plan: RewindPlan?, to time: Timestamp, _ record: JobRecord) async -> DriveJob {
+    func run(_ plan: RewindPlan?, to time: Timestamp, _ record: JobRecord) async -> DriveJob.State {
         var job = record.job
         var refusals: [DriveRefusal: Int] = [:]
         do {
             let plan =
                 if let plan { plan } else {
-                    try await self.preview(to: time) { [job] in
-                        try await record.report(job)
-                    }.plan
+                    try await self.preview(to: time) { try await record.report { _ in } }.plan
                 }
             let rounds = plan.rounds
             // A resumed job plans only what is left, so the difference counts as done.
             job.items = job.totalItems - min(job.totalItems, UInt64(rounds.joined().count))
+            record.update { $0.items = job.items }
             var (haveMovesFailed, nextExtension) = (false, self.drives.environment.now)
             for batch in rounds.flatMap({ $0.batches(of: Self.batchSteps) }) {
                 let subject = try await self.user.current(deadline: self.deadline)
@@ -144,16 +143,17 @@ package struct FolderRewind: Sendable {
                         if case .move = step { haveMovesFailed = true }
                     }
                 }
-                try await record.report(job)
+                try await record.report { $0.items = job.items }
             }
-            job.state =
-                Self.summary(of: refusals, plan).map { .failed(reason: $0) }
+            return Self.summary(of: refusals, plan).map { .failed(reason: $0) }
                 ?? .finished(result: self.folder.number)
         } catch {
-            let reason = "The rewind stopped. \(DriveJobs.reason(error))"
-            job.state = .failed(reason: reason.prefix(bytes: CatalogLimits.jobReasonBytes))
+            record.update { $0.items = job.items }
+            let reason =
+                "The rewind stopped after \(job.items) of \(job.totalItems) changes. "
+                + DriveJobs.reason(error)
+            return .failed(reason: reason.prefix(bytes: CatalogLimits.jobReasonBytes))
         }
-        return job
     }
 
     private func extendAllowance(by subject: Subject) async throws {

@@ -104,24 +104,23 @@ final class JobRecord: Sendable {
     /// Records the job's progress if `period` has passed since the last write.
     ///
     /// - Throws: `AccessError.unavailable` if another edge has taken over the job.
-    func report(_ progress: DriveJob) async throws {
+    func report(_ change: (inout DriveJob) -> Void) async throws {
         let now = self.drives.environment.now
+        self.update(change)
         guard now - self.state.withLock({ $0.written }) >= Self.period else { return }
-        self.take(progress)
         if self.policy != .never { self.state.withLock { $0.isPersisted = true } }
         guard try await self.write() else {
             throw AccessError.unavailable("another edge has taken over the job")
         }
     }
 
-    private func take(_ progress: DriveJob) {
-        self.state.withLock { state in
-            state.job = progress.recorded(at: state.job.updated)
-        }
+    /// Changes the progress that the next write records.
+    func update(_ change: (inout DriveJob) -> Void) {
+        self.state.withLock { change(&$0.job) }
     }
 
-    func end(_ progress: DriveJob) async {
-        self.take(progress)
+    func end(as state: DriveJob.State) async {
+        self.update { ($0.state, $0.remaining) = (state, []) }
         for _ in 0..<Self.maxAttempts {
             do {
                 _ = try await self.write()

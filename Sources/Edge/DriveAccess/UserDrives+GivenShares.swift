@@ -21,7 +21,9 @@ extension UserDrives {
         let usages = try await self.answers(to: drives.map { DriveQuery($0, for: self.subject) })
         let owned = Set(zip(drives, usages).filter { $0.1?.owner == user.owner }.map { $0.0 })
         let sources = drives.map {
-            Source(drive: $0, subject: self.subject, hasGrants: owned.contains($0))
+            Source(
+                grants: owned.contains($0) ? GrantsQuery(on: nil, in: $0, for: self.subject) : nil,
+                links: AllShareLinksQuery(in: $0, for: self.subject))
         }
         return try await self.page(of: sources, after: cursor, limit: limit) {
             $0.creator == user || owned.contains($0.item.drive)
@@ -46,7 +48,8 @@ extension UserDrives {
             guard let text = try result.unlessRefused()?.text, let owner = UserName(text) else {
                 continue
             }
-            sources.append(Source(drive: drive, subject: Subject(owner), hasGrants: true))
+            let all = OwnerQueries(about: drive, ownedBy: owner)
+            sources.append(Source(grants: all.grants, links: all.links))
         }
         // One more than the limit shows that another page follows.
         var read = try await self.page(
@@ -103,10 +106,10 @@ extension UserDrives {
     }
 
     private struct Source {
-        let drive: BucketName
-        /// Who asks the drive.
-        let subject: Subject
-        let hasGrants: Bool
+        let grants: GrantsQuery?
+        let links: AllShareLinksQuery
+
+        var drive: BucketName { self.links.drive }
     }
 
     /// Reads a page, and leaves out the shares whose items are deleted or hidden from the subject.
@@ -149,11 +152,10 @@ extension UserDrives {
         var (grantQueries, linkQueries) = ([GrantsQuery](), [AllShareLinksQuery]())
         for source in sources {
             let start = cursor?.drive == source.drive ? cursor : nil
-            var links = AllShareLinksQuery(in: source.drive, for: source.subject)
+            var links = source.links
             if let start, start.isLink {
                 links.after = start.key
-            } else if source.hasGrants {
-                var grants = GrantsQuery(on: nil, in: source.drive, for: source.subject)
+            } else if var grants = source.grants {
                 grants.after = start?.key
                 grantQueries.append(grants)
             }

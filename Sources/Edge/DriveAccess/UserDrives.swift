@@ -136,7 +136,7 @@ package struct UserDrives: Sendable {
     /// Returns a query that is refused if an item or an ancestor is deleted, or the user has no
     /// role on it.
     private func roleQuery(_ item: DriveItem) -> ItemRoleQuery {
-        ItemRoleQuery(item, for: Subject(self.subject.user, teams: self.subject.teams))
+        ItemRoleQuery(item, for: self.subject)
     }
 
     /// Returns the drives of the user's teams.

@@ -167,6 +167,11 @@ extension FilesRoute {
         .init(API.completeUpload, UploadOperations.complete),
         .init(API.listJobs, for: .allFiles, JobOperations.list),
         .init(API.getJob, for: .allFiles, JobOperations.get),
+        FilesRoute(
+            API.createJob, for: .allFiles, status: .accepted, maxBytes: 256 << 10,
+            JobOperations.create
+        ).needing(.release04),
+        FilesRoute(API.cancelJob, for: .allFiles, JobOperations.cancel).needing(.release04),
         .init(API.listAudit, query: "drive about limit cursor", AuditOperations.list),
         .init(API.listTrash, query: "drive limit cursor", TrashOperations.list),
         .init(API.emptyTrash, query: "drive", TrashOperations.empty),

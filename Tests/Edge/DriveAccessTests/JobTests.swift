@@ -1,4 +1,6 @@
+import Catalog
 import Formats
+import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
@@ -123,7 +125,7 @@ import Testing
     }
 
     @Test(arguments: ["nothing", "version", "trash"])
-    func `a failed move keeps its copy only for history that the source lacks`(added: String) throws
+    func `a failed move leaves its copy only if somebody else has changed it`(added: String) throws
     {
         try APIClient.run { ada, ben in
             let lent = try await ada.expect(201, "POST folders", ["path": "ada/lent"]).string("id")
@@ -152,9 +154,9 @@ import Testing
             try await ada.expect(204, "DELETE files/\(lent)/grants/ben")
             network.conditions = before
             try await Self.end(of: job, ben).has(["status": "failed"])
-            try await ada.expect(404, "GET files?path=ada/lent/a")
-            let isKept = try await ada.get("trash").rows("files", "name").contains("a")
-            expectEqual(isKept, added != "nothing")
+            try await ada.expect(added == "nothing" ? 404 : 200, "GET files?path=ada/lent/a")
+            try await expectEqual(
+                ada.get("trash").rows("files", "name"), added == "trash" ? ["notes"] : [])
         }
     }
 
@@ -215,6 +217,118 @@ import Testing
             try await ben.eventually {
                 try await ben.request("GET files?path=ben/a").statusCode == status
             }
+        }
+    }
+
+    @Test(.ci, arguments: [ClusterVersion.release03, .release04])
+    func `a failed copy's clean-up spares a folder that was given its name`(release: ClusterVersion)
+        throws
+    {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.release) = (3, release)
+        settings.buckets += ["ada", "ben"].compactMap { BucketName($0) }
+        try Testbed(settings).run { testbed in
+            let ada = try await APIClient(testbed, "ada")
+            let ben = try await APIClient(testbed, "ben")
+            try await ada.create(["deed"], in: "ada/lent/contracts")
+            let (lent, own) = (try await ada.id("ada/lent"), try await ada.id("ada/lent/contracts"))
+            try await ada.grant("editor", on: lent, to: "ben")
+            try await ben.create(["deed"] + (0..<200).map { "\($0)" }, in: "ben/a")
+            let job = try await Self.start(
+                "POST files/\(ben.id("ben/a"))/copy", to: "\(lent)/copy", ben)
+            while try await ada.request("GET files?path=ada/lent/copy").statusCode == 404 {}
+            let copy = try await ada.id("ada/lent/copy")
+            try await ben.expect(200, "PATCH files/\(copy)", ["name": "aside"])
+            try await ben.expect(200, "PATCH files/\(own)", ["name": "copy"])
+            try await ben.expect(200, "DELETE files/\(copy)")
+            try await Self.end(of: job, ben).has(["status": "failed"])
+            try await expectEqual(ada.content("ada/lent/copy/deed"), "deed")
+        }
+    }
+
+    private static func select(
+        _ names: [String], in folder: String, _ kind: String, into target: String, _ user: APIClient
+    ) async throws -> APIResponse {
+        let children = try await user.get("files/\(user.id(folder))/children").list("files")
+        let ids = names.compactMap { name in children.first { $0["name"]?.text == name }?["id"] }
+        let parent = try await user.id(target)
+        return try await user.expect(
+            202, "POST jobs", ["kind": .text(kind), "ids": .array(ids), "parent_id": .text(parent)])
+    }
+
+    @Test func `a selection is one job, which goes on after a name that is taken`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.createTeam((ben, "editor"))
+            let files = (0..<10).map { "\($0)" }
+            try await ben.create(files + ["sub/x"], in: "ben/a")
+            try await ben.create(["3"], in: "crew/b")
+            let job = try await Self.select(
+                files + ["sub"], in: "ben/a", "move", into: "crew/b", ben)
+            let end = try await Self.end(of: job, ben).has(["status": "failed", "selected": 11])
+            expectTrue(end.string("detail").hasPrefix("Moved 10 of 11 selected items"))
+            expectTrue(end.string("detail").contains("“3”"))
+            try await expectEqual(ben.names(in: "ben/a"), ["3"])
+            try await expectEqual(ben.content("crew/b/sub/x"), "sub/x")
+            try await expectEqual(ben.get("jobs").list("jobs").count, 1)
+            let own = try await ben.id("ben/a")
+            let lists: [JSONValue] = [[], [.text(own), .text(own)], [.text(own), "crew:1"]]
+            for ids in lists {
+                try await ben.expect(
+                    400, "POST jobs", ["kind": "copy", "ids": ids, "parent_id": "crew:1"])
+            }
+            try await ben.expect(
+                409, "POST jobs", ["kind": "copy", "ids": [.text(own)], "parent_id": .text(own)])
+        }
+    }
+
+    @Test(.full) func `another edge finishes a selection, and moves each item once`() throws {
+        try APIClient.run(nodeCount: 5) { ada, ben in
+            try await ada.createTeam((ben, "editor"))
+            let files = (0..<120).map { "\($0)" }
+            try await ben.create(files + ["sub/x"], in: "ben/a")
+            let job = try await Self.select(
+                files + ["sub"], in: "ben/a", "move", into: "crew", ben.at(4))
+            while try await ben.get("files?path=crew").value("files") == 0 {}
+            ben.testbed[4].crash()
+            try await Self.end(of: job, ben).has(["status": "finished"])
+            try await ben.get("files?path=crew").has(["files": 121])
+            try await expectEqual(ben.names(in: "ben/a"), [])
+        }
+    }
+
+    @Test(arguments: ["crew", "share", "trash"])
+    func `a move's originals give way only if their copy has everything, in the user's team`(
+        variant: String
+    ) throws {
+        try APIClient.run { ada, ben in
+            try await ada.createTeam((ben, "editor"))
+            try await ada.grant("editor", on: "ada:1", to: "ben")
+            try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
+            for name in ["a", "b"] {
+                let file = try await ben.expect(
+                    201, "PUT content/ben/\(name)/x?parents=true", body: bytes(800))
+                if variant == "trash" {
+                    try await ben.expect(200, "DELETE files/\(ben.create("ben/\(name)/old"))")
+                }
+                let target = "\(variant == "share" ? "ada" : "crew")/\(name)"
+                try await ben.expect(
+                    200, "PATCH files/\(file.string("parent_id"))", ["path": .text(target)])
+            }
+            try await ben.expect(201, "PUT content/ben/new", body: bytes(300))
+            try await ben.expect(
+                variant == "crew" ? 200 : 507, "PUT content/ben/new", body: bytes(200))
+        }
+    }
+
+    @Test func `a move to another drive ends the shares of its source`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.createTeam((ada, "editor"))
+            try await ada.create(["x"], in: "ada/a/inner")
+            let (top, inner) = (try await ada.id("ada/a"), try await ada.id("ada/a/inner"))
+            try await ada.grant("viewer", on: inner, to: "ben")
+            try await ada.expect(200, "PATCH files/\(top)", ["path": "crew/a"])
+            try await ada.expect(200, "POST trash/\(top)/restore")
+            try await ben.expect(404, "GET files/\(inner)/children")
         }
     }
 

@@ -216,6 +216,10 @@ enum RoleTable {
         Row("POST uploads/<upload>/complete", creators, 409),
         Row("GET jobs", unscoped),
         Row("GET jobs/<job>", unscopedCreators),
+        Row("DELETE jobs/<job>", unscopedCreators, 204),
+        Row(
+            "POST jobs", #"{"kind": "copy", "ids": ["<fresh>"], "parent_id": "<root>"}"#,
+            unscopedEditors, 202),
     ]
 
     private static let sharing = [

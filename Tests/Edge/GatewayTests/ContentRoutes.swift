@@ -28,7 +28,7 @@ enum ContentRoutes {
     /// The first segments of the files API's routes that concern no file's content.
     private static let sections = """
         openapi.yaml sessions me sso users user-imports password-reset teams directory policy \
-        branding config invitations access-keys buckets webhooks cluster edges drives folders jobs \
+        branding config invitations access-keys buckets webhooks cluster edges drives folders \
         audit tree changes notifications photos favorites access rules links scanning mounts shares
         """.split(separator: " ")
 
@@ -39,7 +39,7 @@ enum ContentRoutes {
         files files/{} files/{}/children files/{}/replaced-saves/{} files/{}/versions \
         files/{}/rewind files/{}/rewind/activity files/{}/locks files/{}/activity \
         files/{}/locations files/{}/access files/{}/grants files/{}/links files/{}/nested-links \
-        uploads uploads/{} trash
+        uploads uploads/{} trash jobs jobs/{}
         """,
         "v1 POST": """
         files/{}/versions/{}/restore files/{}/rewind files/{}/fences/{} files/{}/grants \
@@ -48,7 +48,7 @@ enum ContentRoutes {
         "v1 PATCH": "files/{}/links/{}",
         "v1 DELETE": """
         files/{} files/{}/versions files/{}/versions/{} files/{}/locks/{} files/{}/grants/{} \
-        files/{}/links/{} uploads/{} trash trash/{}
+        files/{}/links/{} uploads/{} trash trash/{} jobs/{}
         """,
         "presigned GET": "files/metadata/{} files/{}",
         "presigned POST": "files/upload files/share api/initiate-upload api/get-presigned-url",
@@ -71,6 +71,7 @@ enum ContentRoutes {
     /// Routes whose transfer is tested in another way.
     static let testedElsewhere: [String: String] = [
         "v1 GET files/{}/relay": "RelayTests and ScannedEditingTests",
+        "v1 POST jobs": "RevocationTests+Jobs, since its response comes first",
         "link relay": "RelayTests and ScannedEditingTests",
         "s3 PostObject": "RevocationMatrix, since a form needs a signed policy",
         "v1 GET search": "reads at most 1 MiB of a file for a snippet, under its own check",

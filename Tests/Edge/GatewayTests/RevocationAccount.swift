@@ -76,7 +76,7 @@ struct RevocationAccount: Sendable {
     }
 
     /// The API lets nobody choose a session's lifetime.
-    private static func signIn(_ user: APIClient, until expiry: Int64?) async throws -> APIClient {
+    static func signIn(_ user: APIClient, until expiry: Int64?) async throws -> APIClient {
         guard let expiry else { return try await user.signIn(["label": "web"]) }
         let (testbed, name) = (user.testbed, try #require(UserName(user.name)))
         let secret = BearerToken(.session, in: name.slot, random: Array("brief".utf8))

@@ -17,6 +17,8 @@ struct RevocationProbe: Sendable {
         case bucketURL, cloudFrontURL, cloudFrontCookies
         /// Nothing, for an object that the bucket's policy or its own ACL makes public.
         case publicPolicy, publicACL
+        /// It has no request to leave in progress. See `RevocationTests+Jobs.swift`.
+        case job
 
         /// The type in `Sources` that verifies it. `TidyTests` checks that none is missing here.
         var verifier: String? {
@@ -30,6 +32,7 @@ struct RevocationProbe: Sendable {
             case .linkURL: "LinkURL"
             case .bucketURL: "BucketURL"
             case .cloudFrontURL, .cloudFrontCookies: "CloudFrontSignature"
+            case .job: "JobCredential"
             case .publicPolicy, .publicACL: nil
             }
         }

@@ -31,7 +31,8 @@ import Testing
         try RevocationMatrix.run(revocations) { matrix in
             let (account, revocation) = (matrix.account, matrix.revocation)
             expectEqual(
-                Set(account.probes.map(\.credential)), Set(RevocationProbe.Credential.allCases))
+                Set(account.probes.map(\.credential) + [.job]),
+                Set(RevocationProbe.Credential.allCases))
             // Bucket URLs into a drive are rejected, because they could not be revoked.
             let link = try await account.sendSigned(
                 "POST", "/f/\(account.name)/a?expires-in=9&methods=PUT")

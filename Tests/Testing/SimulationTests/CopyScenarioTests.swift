@@ -25,37 +25,15 @@ import Testing
         }
     }
 
-    @Test func `a file added to a copy that then fails goes to the trash`() throws {
+    @Test func `a file added to a copy that then fails is all that remains of it`() throws {
         try self.run(quotaBytes: 50_000) { fixture in
             async let note: Void = fixture.writeNote()
             let refusal = try await fixture.transfer(isMove: false)
             try await note
             expectEqual(refusal, .quotaExceeded)
-            try await expectEqual(fixture.children(of: ItemPath([]), in: fixture.bob), [])
-            let trash = try await fixture.trash()
-            expectEqual(trash.map(\.name.description), ["plans"])
-            let folder = ItemPath(from: try #require(trash.first).number)
-            #expect(try await fixture.children(of: folder, in: fixture.bob).contains("note"))
-        }
-    }
-
-    @Test(arguments: [false, true])
-    func `a failed copy stays in the trash if it has a version that its owner can't see`(
-        hasVersion: Bool
-    ) throws {
-        try self.run(quotaBytes: nil) { fixture in
-            try await fixture.createCopy(properties: [])
-            try await fixture.moveCarlsFileIntoCopy(withOldVersion: hasVersion)
-            try await fixture.removeFailedCopy()
-            try await expectEqual(fixture.trash().count, hasVersion ? 1 : 0)
-        }
-    }
-
-    @Test func `a failed copy stays in the trash if it has properties of its own`() throws {
-        try self.run(quotaBytes: nil) { fixture in
-            try await fixture.createCopy(properties: [1, 2])
-            try await fixture.removeFailedCopy()
-            try await expectEqual(fixture.trash().count, 1)
+            let plans = ItemPath([try #require(ItemName("plans"))])
+            try await expectEqual(fixture.children(of: plans, in: fixture.bob), ["note"])
+            try await expectEqual(fixture.trash().count, 0)
         }
     }
 
@@ -66,16 +44,6 @@ import Testing
             try await forgery
             expectEqual(refusal, .nameTaken)
             try await expectEqual(fixture.children(of: ItemPath([]), in: fixture.ada), ["plans"])
-        }
-    }
-
-    @Test func `a failed copy stays in the trash if a forged file has replaced an original`() throws
-    {
-        try self.run(quotaBytes: nil) { fixture in
-            try await expectNil(fixture.transfer(isMove: false))
-            try await fixture.forge(in: fixture.ada)
-            try await fixture.removeFailedCopy()
-            try await expectEqual(fixture.trash().count, 1)
         }
     }
 
@@ -103,7 +71,7 @@ import Testing
         quotaBytes: UInt64?, _ fixture: @escaping @Sendable (CopyFixture) async throws -> Void
     ) throws {
         var settings = SimulatedClusterSettings()
-        let users = try ["ada", "bob", "carl"].map { try #require(UserName($0)) }
+        let users = try ["ada", "bob"].map { try #require(UserName($0)) }
         settings.buckets += users.map(\.drive)
         try Testbed(seed: 311, settings).run { testbed in
             try await fixture(
@@ -184,48 +152,17 @@ private struct CopyFixture: Sendable {
     }
 
     /// Creates the folder with which Bob's copy begins.
-    func createCopy(properties: [UInt8]) async throws {
+    private func createCopy() async throws {
         _ = try await self.withDrives { (drives, _, deadline) throws -> LocatedItem in
             let drive = drives.drive(self.bob.drive, for: self.bob.subject, deadline: deadline)
-            _ = try await drive.createFolder(self.plans, createsParents: false)
-            return try await drive.setProperties(properties, of: self.plans)
-        }
-    }
-
-    /// Lets Carl move a file from his drive into the copy. It has an original's name and content.
-    func moveCarlsFileIntoCopy(withOldVersion: Bool) async throws {
-        let (carl, name) = (try #require(UserName("carl")), try #require(ItemName("0")))
-        _ = try await self.testbed.add(carl)
-        if withOldVersion { try await self.put(ItemPath([name]), [1, 2, 3], in: carl, by: carl) }
-        try await self.put(ItemPath([name]), bytes(10_000, 0), in: carl, by: carl)
-        let share = SetGrant(.editor, to: carl, on: ItemPath([]), in: self.bob.drive, by: self.bob)
-        let move = DriveAccess.Copy(
-            ItemPath([name]), in: carl.drive, to: ItemPath(self.plans.names + [name]),
-            in: self.bob.drive, by: carl.subject)
-        _ = try await self.withDrives { (drives, loop, deadline) throws -> LocatedItem in
-            _ = try await drives.change(share, deadline: deadline)
-            return try await drives.move(move, on: loop)
-        }
-    }
-
-    /// Cleans up as if Bob's job to copy the folder had failed.
-    func removeFailedCopy() async throws {
-        _ = try await self.withDrives { (drives, _, deadline) throws -> String in
-            let drive = drives.drive(self.ada.drive, for: self.ada.subject, deadline: deadline)
-            let source = try await drive.find(self.plans).item
-            let job = DriveJob(
-                1, of: self.bob, started: source.created,
-                source: DriveItem(source.number, in: self.ada.drive), sourceChange: source.change,
-                target: DriveItem(.root, in: self.bob.drive), name: source.name, isMove: false,
-                totalItems: 11, totalBytes: 100_000)
-            return try await FailedCopy(job, drives, by: self.bob.subject).remove().description
+            return try await drive.createFolder(self.plans)
         }
     }
 
     /// Gives the folder a link, and leaves Bob's move as an edge does that dies just after it has
     /// deleted the source. Returns the source.
     func abandonMoveOfLinkedFolder() async throws -> ItemNumber {
-        try await self.createCopy(properties: [])
+        try await self.createCopy()
         return try await self.withDrives { (drives, _, deadline) throws -> ItemNumber in
             let own = drives.drive(self.ada.drive, for: self.ada.subject, deadline: deadline)
             _ = try await own.createLink(DriveAccess.NewShareLink(), to: self.plans)

@@ -68,8 +68,8 @@ struct HistoryAllowance {
             && self.tree.drive.historyItems / 2 <= limit.items
     }
 
-    /// Returns whether a new item of `bytes` may be created. It adds no history, so a full allowance
-    /// doesn't stop it.
+    /// Returns whether a new item of `bytes` may be created. It adds no history, so a full
+    /// allowance doesn't stop it.
     ///
     /// But deleting is never refused, so creating and deleting could grow the trash forever. What
     /// exceeds the allowance and can't be evicted therefore takes up free quota.

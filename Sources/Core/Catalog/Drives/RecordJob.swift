@@ -38,7 +38,7 @@ import Wire
         }
         var job = self.job
         job.stop = present?.stop
-        // The session may have been revoked since the edge checked it, when there was no job to end.
+        // The session may have been revoked since the edge checked it, before there was a job.
         if present == nil, let token = job.signIn?.session,
             try entry.view.get(Tables.userSessions[job.user.slot, token.sha256]) == nil
         {

@@ -27,7 +27,10 @@ enum DriveOperations {
     static func list(_ request: FilesRequest) async throws -> DocumentPage<DriveDocument> {
         guard let text = request.parameter("owner") else {
             let drives = try await request.userDrives.wholeDrives()
-            return try await self.list(drives, for: request.subject, request)
+            let subject = try request.subject
+            return try await self.list(drives, of: subject.user, request) {
+                DriveQuery($0, for: subject)
+            }
         }
         // Administrators see the usage and quotas of a user's or team's drives, but no files.
         try await request.require(.administrators)
@@ -36,18 +39,20 @@ enum DriveOperations {
         }
         let buckets = try await request.drives.objects.buckets.listBuckets(
             of: owner.owner, deadline: request.deadline)
-        return try await self.list(
-            buckets.filter(\.isDrive).map(\.name), for: Subject(owner), request)
+        return try await self.list(buckets.filter(\.isDrive).map(\.name), of: owner, request) {
+            OwnerQueries(about: $0, ownedBy: owner).usage
+        }
     }
 
     private static func list(
-        _ all: [BucketName], for subject: Subject, _ request: FilesRequest
+        _ all: [BucketName], of user: UserName, _ request: FilesRequest,
+        asking query: (BucketName) -> DriveQuery
     ) async throws -> DocumentPage<DriveDocument> {
         let limit = try request.listLimit
         let start = try request.cursor(parsedBy: { BucketName($0) })
-        let drives = all.inPageOrder(own: subject.user.drive, from: start)
+        let drives = all.inPageOrder(own: user.drive, from: start)
         let usages = await request.drives.query(
-            all: drives.prefix(limit).map { DriveQuery($0, for: subject) },
+            all: drives.prefix(limit).map(query),
             deadline: request.deadline)
         var documents: [DriveDocument] = []
         for (drive, usage) in zip(drives, usages) {

@@ -7,7 +7,8 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// Rewinds, and the copies and moves that clients request with `Prefer: respond-async` (RFC 7240).
+/// Rewinds, selections, and the copies and moves that clients request with `Prefer: respond-async`
+/// (RFC 7240).
 enum JobOperations {
     /// Returns whether to run a job. Scoped sessions never get one, since a resumed job would lose
     /// the scope.
@@ -27,18 +28,53 @@ enum JobOperations {
         _ source: LocatedItem, in drive: BucketName, to target: FileReference, isMove: Bool,
         _ body: Requests.MoveOrCopy, _ request: FilesRequest
     ) async throws {
-        let jobs = try self.jobs(request)
-        let job = try await jobs.start(
-            source, in: drive, to: target.path, in: target.drive, isMove: isMove,
-            createsParents: body.parents == true)
-        await request.respond(.accepted, self.document(started: job, request).json)
+        let job = try await self.start(request) {
+            try await $0.start(
+                source, in: drive, to: target.path, in: target.drive, isMove: isMove,
+                createsParents: body.parents == true)
+        }
+        await request.respond(.accepted, job.json)
     }
 
-    /// Returns a new job as a response, and adds its location to the response's headers.
-    static func document(started job: DriveJob, _ request: FilesRequest) -> JobDocument {
-        let document = self.describe(job)
-        request.exchange.extendHeaders { $0.addChecked("Location", "/v1/jobs/\(document.id)") }
-        return document
+    /// Starts to copy or move a selection.
+    static func create(_ request: FilesRequest, _ body: Requests.Selection) async throws
+        -> JobDocument
+    {
+        guard ["copy", "move"].contains(body.kind) else {
+            throw Refusal.invalid("kind", "kind must be copy or move")
+        }
+        let sources = try body.ids.map { try FileReference(id: $0, field: "ids") }
+        let (numbers, limit) = (sources.map(\.path.start), CatalogLimits.itemsPerSelection)
+        guard let drive = sources.first?.drive, sources.allSatisfy({ $0.drive == drive }),
+            numbers.count <= limit, Set(numbers).count == numbers.count
+        else {
+            throw Refusal.invalid("ids", "ids must name 1 to \(limit) different items of one drive")
+        }
+        let folder = try FileReference(id: body.parentID, field: "parent_id")
+        guard body.kind == "copy" || folder.drive != drive else {
+            throw Refusal.invalid("parent_id", "To move items within a drive, use POST /v1/batch")
+        }
+        return try await self.start(request) {
+            try await $0.start(
+                numbers, in: drive, into: DriveItem(folder.path.start, in: folder.drive),
+                isMove: body.kind == "move")
+        }
+    }
+
+    /// Starts a job. Returns it as a response, and adds its location to the response's headers.
+    static func start(
+        _ request: FilesRequest, _ begin: (DriveJobs) async throws -> DriveJob
+    ) async throws -> JobDocument {
+        do {
+            let document = self.describe(try await begin(self.jobs(request)))
+            request.exchange.extendHeaders { $0.addChecked("Location", "/v1/jobs/\(document.id)") }
+            return document
+        } catch DriveRefusal.limitReached {
+            throw Refusal(
+                .conflict, code: "too-many",
+                "You can have \(CatalogLimits.jobsPerUser) copies, moves and rewinds running at "
+                    + "once. Wait for one to finish, or cancel one")
+        }
     }
 
     static func list(_ request: FilesRequest) async throws -> DocumentList<JobDocument> {
@@ -47,12 +83,20 @@ enum JobOperations {
     }
 
     static func get(_ request: FilesRequest) async throws -> JobDocument {
+        self.describe(try await self.job(request))
+    }
+
+    static func cancel(_ request: FilesRequest) async throws {
+        try await self.jobs(request).cancel(self.job(request))
+    }
+
+    private static func job(_ request: FilesRequest) async throws -> DriveJob {
         let id = UInt64(request.captures[0], radix: 16)
         guard let job = try await self.jobs(request).jobs().first(where: { $0.id == id }) else {
             throw Refusal(.notFound, code: "no-such-job", "You have no such job")
                 .because(.notOwn("job"))
         }
-        return self.describe(job)
+        return job
     }
 
     private static func describe(_ job: DriveJob) -> JobDocument {
@@ -62,12 +106,14 @@ enum JobOperations {
         case .finished(let item):
             status = "finished"
             result = FileDocument.id(item, in: job.target.drive)
-        case .failed(let text): (status, reason) = ("failed", text)
+        case .failed(let text):
+            (status, reason) = (job.stop == .canceled ? "canceled" : "failed", text)
         }
         return JobDocument(
             id: String(job.id, radix: 16), status: status,
             kind: job.rewind != nil ? "rewind" : job.isMove ? "move" : "copy",
             undoTo: job.rewind.map { ISOTime.text($0.undoTime) }, name: job.name.description,
+            selected: job.selectedCount > 0 ? UInt64(job.selectedCount) : nil,
             sourceID: job.source.fileID, parentID: job.target.fileID, fileID: result,
             detail: reason, items: job.items, totalItems: job.totalItems, bytes: job.bytes,
             totalBytes: job.totalBytes, createdAt: ISOTime.text(job.started),

@@ -61,9 +61,8 @@ enum RewindOperations {
     static func start(_ request: FilesRequest, _ body: Requests.Rewind) async throws -> JobDocument
     {
         let preview = try await self.preview(to: self.time(body.to), request)
-        let (jobs, drive) = (try JobOperations.jobs(request), try request.file.drive)
-        let job = try await jobs.start(preview, in: drive)
-        return JobOperations.document(started: job, request)
+        let drive = try request.file.drive
+        return try await JobOperations.start(request) { try await $0.start(preview, in: drive) }
     }
 
     private static func rewind(_ request: FilesRequest) throws -> FolderRewind {

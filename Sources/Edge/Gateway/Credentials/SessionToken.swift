@@ -46,7 +46,10 @@ extension Identity<SignedInUser> {
     init(_ found: SignedInUser) {
         self.init(
             found, sender: .user(found.user.name.text),
-            limits: .init(expires: found.session.expires), session: found.session)
+            limits: .init(
+                expires: found.session.expires,
+                signIn: DriveJob.SignIn(session: found.session.token, epoch: found.session.epoch)),
+            session: found.session)
     }
 }
 

@@ -299,12 +299,17 @@ package final class UserAuthenticator: Sendable {
 
     /// Revokes a session, and returns whether it existed. This edge rejects its token immediately,
     /// and the others within a second.
+    ///
+    /// Its jobs end too, unless it is the request's own, which is signing out.
     package func revoke(
         _ session: TokenHash, of user: UserName, for exchange: APIExchange
     ) async throws -> Bool {
+        let isOwn = exchange.authorization.limits.signIn?.session == session
+        let endsJobs =
+            try await isOwn ? false : self.cluster.hasReached(.release04, by: exchange.deadline)
         // Sent even if the client has left, since it can't undo a later change.
         let outcome = try await self.cluster.submit(
-            RevokeUserSession(session, of: user), deadline: exchange.deadline)
+            RevokeUserSession(session, of: user, endsJobs: endsJobs), deadline: exchange.deadline)
         exchange.authorization.noteWrite()
         self.known.forget(session.sha256)
         return outcome == .sessionRevoked

@@ -10,8 +10,8 @@ import Synchronization
 /// A revocation must take effect within a second, but a download can last hours, and a command can
 /// wait through an election. One check at the start is therefore too little, and one for every
 /// write to the socket would be too slow. So the request keeps its checks as closures: that of its
-/// credential, and one for each permission that a transfer needs. Only the gateway creates an
-/// authorization, and an API reaches drives and buckets only through services bound to it.
+/// credential, and one for each permission that a transfer needs. Only the gateway and jobs create
+/// an authorization, and an API reaches drives and buckets only through services bound to it.
 ///
 /// There are two ways to repeat the checks. They differ in what happens if metadata doesn't answer:
 ///
@@ -46,6 +46,8 @@ package final class Authorization: Sendable {
     @Memberwise package struct Limits: Sendable {
         package var expires: Timestamp?
         package var network: IPNetwork?
+        /// Its session, if it is one. A job that the request starts is bound to that.
+        package var signIn: DriveJob.SignIn?
     }
 
     private struct State: Sendable {

@@ -36,9 +36,8 @@ extension BackupRun {
         guard let path = ItemPath(key: key), let owner = UserName(bucket.owner.text) else {
             return false
         }
-        // The owner may be a user or a team. This subject has full access in either case.
-        let subject = Subject(owner, teams: [Membership(.manager, in: owner)])
-        return try await self.find(ItemQuery(path, in: bucket.name, for: subject)) != nil
+        let query = OwnerQueries(about: bucket.name, ownedBy: owner).item(at: path)
+        return try await self.find(query) != nil
     }
 
     private func find<Q: Query>(_ query: Q) async throws -> Q.Answer? {

@@ -1,8 +1,5 @@
 import Catalog
-import DriveAccess
-import ObjectAccess
 import Primitives
-import Signing
 
 /// Something that a request presents to get access: a session token, a signature, a link.
 ///
@@ -47,16 +44,4 @@ package enum Sender: Sendable {
     package let limits: Authorization.Limits
     /// The session, if the credential is one itself. A URL that a session has signed is none.
     package var session: UserSession?
-}
-
-/// A request's verified credential, and the services that work under its `Authorization`.
-package struct Authorized<Holder: Sendable>: Sendable {
-    package var holder: Holder
-    package let drives: DriveAccess
-
-    package var objects: ObjectAccess { self.drives.objects }
-
-    package func map<Other>(_ change: (Holder) throws -> Other) rethrows -> Authorized<Other> {
-        Authorized<Other>(holder: try change(self.holder), drives: self.drives)
-    }
 }

@@ -1,0 +1,379 @@
+import Catalog
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// Carries out a job that copies items, or moves them to another drive.
+///
+/// Each selected item is a *part*, which is copied, and for a move then deleted, like the source of
+/// a job of its own. A part that fails is cleaned up, and those that are done stay done. The job
+/// goes on after a failure that concerns only that part, such as a name that is taken.
+///
+/// For example, ada moves 120 photos to a team, whose drive is full after 57. Those are in the
+/// team's drive and in her trash, and the job's error names the 58th. If its edge had crashed
+/// instead, another would go on with `DriveJob.remaining`, and know by their `JobMark` the copies
+/// that the first has made since it last wrote the record.
+struct CopyJob: Sendable {
+    /// The number of files that are copied concurrently.
+    private static let maxConcurrency = 8
+    /// If a drive's trash has more pages than this, any folder is assumed to have some of it.
+    private static let maxTrashPages = 20
+
+    private let record: JobRecord
+    /// Bound to the job's credential.
+    private let drives: DriveAccess
+    /// Isn't bound to it, so that a job that has ended can still clean up.
+    private let live: LiveSubject
+    private let loop: any EventLoop
+
+    /// How far a part has come.
+    private struct Progress {
+        var created: ItemNumber?
+        /// The item at which it has failed, if that is below its source.
+        var failedName: ItemName?
+        var hasAllVersions = true
+        var skipped = SkippedFiles()
+    }
+
+    /// Why a part has failed.
+    private struct Failure: Error {
+        let error: any Error
+        /// The sentences for the user.
+        let text: String
+
+        /// Whether the other parts would fail too.
+        var isFatal: Bool {
+            if let denial = self.error as? Denial {
+                if case .quarantined = denial.rule { return false }
+                return true
+            }
+            guard let refusal = self.error as? DriveRefusal else { return true }
+            return [.quotaExceeded, .trashFull, .tooManyFiles, .changeQuotaExceeded]
+                .contains(refusal)
+        }
+    }
+
+    init(_ record: JobRecord, _ drives: DriveAccess, for subject: Subject, on loop: any EventLoop) {
+        var subject = subject
+        subject.job = record.job.isMarked ? record.job.id : nil
+        self.record = record
+        self.drives = drives
+        self.live = LiveSubject(subject, drives.asSystem)
+        self.loop = loop
+    }
+
+    /// Returns the job's user with their current teams.
+    func current() async throws -> Subject {
+        try await self.live.current(deadline: self.drives.stepDeadline)
+    }
+
+    private func drive(_ name: BucketName) async throws -> DriveHandle {
+        let subject = try await self.current()
+        return self.drives.drive(name, for: subject)
+    }
+
+    /// Runs the job, and records its end. Returns the copy, or the folder that has a selection's.
+    func finish() async -> Result<ItemNumber, any Error> {
+        let job = self.record.job
+        if job.selectedCount == 0 { self.record.update { ($0.items, $0.bytes) = (0, 0) } }
+        switch await job.selectedCount == 0 ? self.run(job) : self.run(selectionOf: job) {
+        case .success(let result):
+            await self.record.end(as: .finished(result: result))
+            return .success(result)
+        case .failure(let failure):
+            let reason = failure.text.prefix(bytes: CatalogLimits.jobReasonBytes)
+            await self.record.end(as: .failed(reason: reason))
+            return .failure(failure.error)
+        }
+    }
+
+    // MARK: Selections
+
+    private func run(selectionOf job: DriveJob) async -> Result<ItemNumber, Failure> {
+        var reported: Failure?
+        for batch in job.remaining.batches(of: Self.maxConcurrency) where reported?.isFatal != true
+        {
+            var results: [(number: ItemNumber, failure: Failure?)] = []
+            var (files, folders) = ([DriveJob](), [DriveJob]())
+            let found = await batch.concurrentResults { try await self.part($0, of: job) }
+            for (number, result) in zip(batch, found) {
+                switch result {
+                case .success(nil): results.append((number, nil))
+                case .success(let part?):
+                    if part.isFolder { folders.append(part.job) } else { files.append(part.job) }
+                case .failure(let error):
+                    results.append((number, Failure(error: error, text: DriveJobs.reason(error))))
+                }
+            }
+            // A folder copies its own files concurrently.
+            for (parts, limit) in [(files, Self.maxConcurrency), (folders, 1)] {
+                let ends = await parts.concurrentMap(limit: limit) { await self.run($0) }
+                for (part, end) in zip(parts, ends) {
+                    var failure: Failure?
+                    if case .failure(let reason) = end { failure = reason }
+                    results.append((part.source.number, failure))
+                }
+            }
+            // Parts that have failed remain, so an edge that resumes the job learns of them too.
+            let done = results.filter { $0.failure == nil }.map(\.number)
+            self.record.update { $0.remaining.removeAll(where: done.contains) }
+            let failures = results.compactMap(\.failure)
+            reported = failures.first(where: \.isFatal) ?? reported ?? failures.first
+        }
+        guard let reported else { return .success(job.target.number) }
+        let done = Int(job.selectedCount) - self.record.job.remaining.count
+        let count =
+            "\(job.isMove ? "Moved" : "Copied") \(done) of \(job.selectedCount) selected items"
+        return .failure(Failure(error: reported.error, text: "\(count). \(reported.text)"))
+    }
+
+    /// Returns the part for a selected item, or `nil` if the previous edge has moved it.
+    private func part(
+        _ number: ItemNumber, of job: DriveJob
+    ) async throws -> (job: DriveJob, isFolder: Bool)? {
+        let drive = try await self.drive(job.source.drive)
+        let source = try await drive.find(ItemPath(from: number)).located
+        if !source.isPresent, job.isMove, self.record.isResumed { return nil }
+        if job.isMove { try await drive.checkRemoval(of: source.item) }
+        if drive.name != job.target.drive {
+            self.drives.reads.noteCopy(
+                of: source.item, in: drive.name, by: drive.subject, on: self.loop)
+        }
+        var part = DriveJob(
+            job.id, of: job.user, started: job.started, source: DriveItem(number, in: drive.name),
+            sourceChange: source.item.change, target: job.target, name: source.item.name,
+            isMove: job.isMove, totalItems: 0, totalBytes: 0)
+        (part.isMarked, part.selectedCount) = (job.isMarked, job.selectedCount)
+        return (part, source.item.isFolder)
+    }
+
+    // MARK: One source
+
+    private func run(_ job: DriveJob) async -> Result<ItemNumber, Failure> {
+        var (progress, isCopied) = (Progress(), false)
+        do {
+            let copy = try await self.copy(job, &progress)
+            if let verdict = progress.skipped.first?.verdict {
+                let text = await self.finish(job, without: progress.skipped)
+                return .failure(Failure(error: Denial.partial(.quarantined(verdict)), text: text))
+            }
+            isCopied = true
+            guard job.isMove else { return .success(copy) }
+            let isMoved = try await progress.hasAllVersions ? self.replacesSource(job) : false
+            try await self.drives.deleteMoved(
+                job.source, unchangedSince: job.sourceChange, by: try await self.current(),
+                isMoved: isMoved)
+            return .success(copy)
+        } catch {
+            let (whole, name) = (self.record.job, progress.failedName ?? job.name)
+            var text = DriveJobs.reason(error) + ". It stopped at “\(name)”"
+            if job.selectedCount == 0 {
+                text += ", after \(whole.items) of \(whole.totalItems) items"
+            }
+            // After a cluster error, deleting the source may still have succeeded.
+            if isCopied, !(error is DriveRefusal) {
+                text += ". That was copied, but the original may not have been removed"
+            } else if progress.created != nil || self.record.isResumed {
+                let rest = await self.rollBack(job, created: progress.created)
+                text += ". \(rest)"
+            }
+            return .failure(Failure(error: error, text: text))
+        }
+    }
+
+    /// Returns whether a move's copy, which has all versions, makes the source redundant. It must
+    /// be in a drive of the user or their team, or a stolen device could move files to a stranger's
+    /// share, and then have them evicted. And a copy lacks what was deleted inside the source.
+    private func replacesSource(_ job: DriveJob) async throws -> Bool {
+        let drive = try await self.drive(job.source.drive)
+        let owner = try await self.drive(job.target.drive).open().bucket.owner
+        guard job.isMarked, drive.subject.recipients.contains(where: { $0.owner == owner }) else {
+            return false
+        }
+        guard try await drive.find(ItemPath(from: job.source.number)).item.isFolder else {
+            return true
+        }
+        var after: TrashPosition?
+        for _ in 0..<Self.maxTrashPages {
+            let page = try await drive.query(
+                TrashQuery(of: drive.name, for: drive.subject, after: after))
+            for deleted in page.items where !deleted.item.isMoved {
+                if deleted.folders.contains(where: { $0.number == job.source.number }) {
+                    return false
+                }
+            }
+            guard let next = page.next else { return true }
+            after = next
+        }
+        return false
+    }
+
+    /// Ends a job that has copied all but some files, and returns what to say to the user. The copy
+    /// stays whatever happens, since some originals may be gone.
+    private func finish(_ job: DriveJob, without skipped: SkippedFiles) async -> String {
+        var done = job.isMove ? "The other files were moved" : "The other files were copied"
+        do {
+            if job.isMove { try await skipped.deleteOthers(of: job, self.drives, by: self.live) }
+        } catch { done = "The other files were copied, but not all originals were removed" }
+        return "\(done). \(skipped.summary)"
+    }
+
+    /// Removes a partial copy. Returns a sentence for the user about what is left.
+    private func rollBack(_ job: DriveJob, created: ItemNumber?) async -> String {
+        // Only marks can stand in for a credential that has ended.
+        let copy = FailedCopy(
+            job: job, created: created, isResumed: self.record.isResumed,
+            drives: job.isMarked ? self.drives.asSystem : self.drives, user: self.live)
+        // The record doesn't say what a selected item was like when the previous edge copied it.
+        if self.record.isResumed, job.selectedCount > 0 { return copy.remainder }
+        do {
+            // If another edge has taken over the job, it needs the partial copy.
+            guard try await self.record.write() else { return copy.remainder }
+            return try await copy.remove()
+        } catch { return copy.remainder }
+    }
+
+    private func copy(_ job: DriveJob, _ progress: inout Progress) async throws -> ItemNumber {
+        let (place, isResumed) = (
+            ItemPath(from: job.target.number, [job.name]), self.record.isResumed
+        )
+        // A job that release 0.2.0 has stored may have deleted its source, but not yet revoked its
+        // links.
+        if isResumed, job.isMove, !job.isMarked {
+            try await self.drives.revokeLinks(belowMoved: job.source, by: try await self.current())
+        }
+        let source = try await self.drive(job.source.drive).find(ItemPath(from: job.source.number))
+        // A repeated request may have finished the move, so its folders must not be created again.
+        guard source.located.isPresent else { throw DriveRefusal.noSuchItem }
+        guard source.item.isFolder else {
+            let copy = try await self.copy(job, source.item, to: place)
+            progress.created = copy
+            progress.hasAllVersions = try await self.moveVersions(of: source.item, to: copy, job)
+            try await self.report([source.item])
+            return copy
+        }
+        // An existing folder can be ours only if this job was resumed from another edge. The client
+        // may also have repeated its request after the crash, and be working in a new one.
+        if isResumed, job.isMarked {
+            do {
+                let present = try await self.drive(job.target.drive).find(place).item
+                guard present.job?.id == job.id else { throw DriveRefusal.nameTaken }
+            } catch DriveRefusal.noSuchItem {
+                // The previous edge didn't get that far.
+            }
+        }
+        let folder = try await self.createFolder(
+            job, like: source.item, at: place, mayExist: isResumed)
+        if !isResumed { progress.created = folder }
+        try await self.report([source.item])
+        var walk = DriveWalk(
+            job.source.number, named: "", in: job.source.drive, for: self.live, self.drives)
+        while true {
+            let entries = try await walk.next(deadline: self.drives.stepDeadline)
+            if entries.isEmpty { return folder }
+            try await self.copy(entries, into: folder, job, &progress)
+        }
+    }
+
+    private func report(_ copied: [Item]) async throws {
+        try await self.record.report { job in
+            // A resumed selection may count some items twice.
+            let limit = job.selectedCount > 0 ? (job.totalItems, job.totalBytes) : (.max, .max)
+            let bytes = copied.reduce(0) { $0 + ($1.file?.head.size ?? 0) }
+            job.items = min(job.items + UInt64(copied.count), limit.0)
+            job.bytes = min(job.bytes + bytes, limit.1)
+        }
+    }
+
+    private func copy(
+        _ entries: [DriveWalk.Entry], into folder: ItemNumber, _ job: DriveJob,
+        _ progress: inout Progress
+    ) async throws {
+        var results: [(place: Int, result: Result<Bool, any Error>)] = []
+        var failure: (place: Int, error: any Error)?
+        func take(_ ended: (Int, Result<Bool, any Error>)) {
+            results.append(ended)
+            guard case .failure(let error) = ended.1 else { return }
+            if case .quarantined? = error as? Denial { return }
+            failure = failure ?? (ended.0, error)
+        }
+        await withTaskGroup(of: (Int, Result<Bool, any Error>).self) { group in
+            for (place, entry) in entries.enumerated() where failure == nil {
+                if place >= Self.maxConcurrency, let result = await group.next() { take(result) }
+                group.addTask {
+                    let result = await self.copy(entry, into: folder, job)
+                    return (place, result)
+                }
+            }
+            while let result = await group.next() { take(result) }
+        }
+        var copied: [Item] = []
+        for (place, result) in results {
+            switch result {
+            case .success(let hasAllVersions):
+                copied.append(entries[place].item)
+                if !hasAllVersions { progress.hasAllVersions = false }
+            case .failure(let error):
+                guard case .quarantined(let verdict)? = error as? Denial else { continue }
+                try progress.skipped.add(entries[place], verdict)
+            }
+        }
+        try await self.report(copied)
+        guard let failure else { return }
+        progress.failedName = entries[failure.place].item.name
+        throw failure.error
+    }
+
+    /// Copies an entry of a folder. Returns whether the copy has all of its versions.
+    private func copy(
+        _ entry: DriveWalk.Entry, into folder: ItemNumber, _ job: DriveJob
+    ) async -> Result<Bool, any Error> {
+        let names = entry.path.splitBytes(separator: "/").compactMap { ItemName(String($0)) }
+        let place = ItemPath(from: folder, names)
+        do {
+            guard !entry.item.isFolder else {
+                _ = try await self.createFolder(job, like: entry.item, at: place)
+                return .success(true)
+            }
+            let copy = try await self.copy(job, entry.item, to: place)
+            return .success(try await self.moveVersions(of: entry.item, to: copy, job))
+        } catch { return .failure(error) }
+    }
+
+    /// Copies a file's old versions, if the job is a move. Returns whether the copy has all.
+    private func moveVersions(
+        of file: Item, to copy: ItemNumber, _ job: DriveJob
+    ) async throws -> Bool {
+        guard job.isMove else { return false }
+        return try await self.drives.copyVersions(
+            of: DriveItem(file.number, in: job.source.drive),
+            to: DriveItem(copy, in: job.target.drive), by: self.live, on: self.loop)
+    }
+
+    private func createFolder(
+        _ job: DriveJob, like source: Item, at place: ItemPath, mayExist: Bool = true
+    ) async throws -> ItemNumber {
+        let copy = DriveAccess.Copy(
+            ItemPath(from: source.number), in: job.source.drive, to: place, in: job.target.drive,
+            by: try await self.current(), createsParents: mayExist)
+        return try await self.drives.createFolder(copy, of: source).item.number
+    }
+
+    /// Copies a file, unless a previous edge already has.
+    private func copy(
+        _ job: DriveJob, _ item: Item, to place: ItemPath
+    ) async throws -> ItemNumber {
+        let copy = DriveAccess.Copy(
+            ItemPath(from: item.number), in: job.source.drive, to: place, in: job.target.drive,
+            by: try await self.current(), createsParents: true, isPart: true, isMove: job.isMove)
+        do {
+            return try await self.drives.copy(copy, on: self.loop).item.number
+        } catch DriveRefusal.changed {
+            let present = try await self.drive(job.target.drive).find(place).item
+            guard let file = present.file, let wanted = item.file, file.hasBytes(of: wanted),
+                !job.isMarked || present.job?.id == job.id
+            else { throw DriveRefusal.nameTaken }
+            return present.number
+        }
+    }
+}
