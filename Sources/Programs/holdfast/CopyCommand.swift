@@ -1,3 +1,4 @@
+import APIDocuments
 import FileClient
 import IORuntime
 import Settings
@@ -41,8 +42,9 @@ enum CopyCommand {
             object is in at least one of the two places; run the command again to resume.
 
             A file that is moved over another becomes its new version. Any other file that
-            is moved to another drive keeps its versions. Links and shares don't follow it
-            there. A move that fails in its last step may have revoked the links already.
+            is moved to another drive keeps its versions. Its links and shares are revoked,
+            even if the move then fails in its last step. Such a move continues on the
+            server if you interrupt it; see holdfast jobs.
 
               --include PATTERN  move only matching objects; see holdfast help patterns
               --exclude PATTERN  skip matching objects
@@ -68,7 +70,7 @@ enum CopyCommand {
         var status = ExitStatus.success
         var failed = 0
         if let drives = client.drives, paths.allSatisfy({ $0.home != .bucket }) {
-            let copy = try await DriveCopy(
+            var copy = try await DriveCopy(
                 drives, to: destination, sourceCount: sources.count, removing: removing,
                 isFiltered: !filter.choosesAll)
             var accepted = 0
@@ -77,6 +79,10 @@ enum CopyCommand {
                 if let plan = try await copy.run(item) { plans.append(plan) }
                 accepted += 1
             }
+            var rest: [FileDocument] = []
+            let selected = try await ClientCommand.forEach([()]) { rest = try await copy.finish() }
+            let others = try await ClientCommand.forEach(rest) { try await copy.transfer($0) }
+            status = [status, selected].first { $0 != ExitStatus.success } ?? others
             failed = sources.count - accepted
             guard !plans.isEmpty else { return status }
         } else {

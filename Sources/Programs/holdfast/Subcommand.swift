@@ -37,6 +37,7 @@ struct Subcommand: Sendable {
         VersionsCommand.subcommand,
         TrashCommand.subcommand,
         RewindCommand.subcommand,
+        JobsCommand.subcommand,
         StatCommand.subcommand,
         DiskUsageCommand.subcommand,
         UsageCommand.subcommand,

@@ -44,6 +44,25 @@ extension DriveClient {
         try await self.send(API.moveFile(file.id, body: target, about: file.path))
     }
 
+    /// Copies or moves items of one drive into a folder as one job, and waits for that.
+    ///
+    /// - Returns: `false` if the server has refused to start it, as it does until an upgrade is
+    ///   confirmed, or for a scoped session. Nothing has changed then.
+    func transfer(
+        _ files: [FileDocument], into folder: FileDocument, isMove: Bool
+    ) async throws(FileClientError) -> Bool {
+        let selection = Requests.Selection(
+            kind: isMove ? "move" : "copy", ids: files.map(\.id), parentID: folder.id)
+        let job: JobDocument
+        do throws(FileClientError) {
+            job = try await self.fetch(API.createJob(body: selection, about: folder.path))
+        } catch .refused(let refusal, _) where refusal.status < 500 || refusal.status == 501 {
+            return false
+        }
+        try await self.finish(job, about: folder.path)
+        return true
+    }
+
     /// Copies or moves an item asynchronously (RFC 7240), and waits for that. Returns `false` if a
     /// file would be replaced, which only a synchronous request can do.
     private func runJob(

@@ -1,0 +1,57 @@
+"""`holdfast jobs`, and the jobs of `mv` and `cp`."""
+
+import pytest
+
+from cli.shell import NOT_FOUND
+from support.cluster import unique, wait_for
+
+
+@pytest.fixture
+def team(cluster, ada):
+    """The path of a team's drive in which ada is an editor."""
+    name = unique("team")
+    admin = cluster.add_user("--administrator", prefix="admin")
+    admin.send("POST", "teams", {"name": name}, status=201)
+    admin.send("PUT", f"teams/{name}/members/{ada.name}", {"role": "editor"}, status=None)
+    ada.api.wait_at_every_edge("the edge knows the team", lambda api: api.send("GET", "teams")["teams"])
+    return f"/{name}/"
+
+
+def create(user, count):
+    paths = [f"{user.name}/trip/{number}.bin" for number in range(count)]
+    for start in range(0, count, 500):
+        changes = [{"action": "put", "path": path, "size": 0} for path in paths[start:start + 500]]
+        user.api.send("POST", "batch", {"changes": changes})
+    return [f"/{path}" for path in paths]
+
+
+@pytest.mark.parametrize("count", [120, pytest.param(2_000, marks=pytest.mark.long)])
+def test_many_files_move_to_a_team_as_one_job_and_rewind_still_works(ada, team, count):
+    paths = create(ada, count)
+    time = ada.api.send("POST", "folders", {"path": f"{ada.name}/marker"}, status=201)["updated_at"]
+    ada.run("mv", *paths, team)
+    assert len(ada.json("ls", team)) == count and ada.json("ls", "trip") == []
+    [job] = ada.json("jobs")
+    assert (job["kind"], job["status"], job["items"]) == ("move", "finished", count)
+    assert job["name"] == f"0.bin and {count - 1} more"
+    ada.run("rewind", "--to", time, "--yes")
+    assert len(ada.json("ls", "trip")) == count
+
+
+def test_a_copy_replaces_files_beside_its_selection(ada, team):
+    paths = create(ada, 3)
+    ada.put(f"{team}1.bin", "old")
+    ada.run("cp", *paths, team)
+    assert [line["sizeBytes"] for line in ada.json("ls", team)] == [0, 0, 0]
+    assert [job["name"] for job in ada.json("jobs")] == ["0.bin and 1 more"]
+
+
+def test_a_job_is_canceled(ada, team):
+    create(ada, 2_000)
+    folder, target = (ada.api.send("GET", f"files?path={path}")["id"] for path in (f"{ada.name}/trip", team[1:-1]))
+    job = ada.api.send("POST", "jobs", {"kind": "move", "ids": [folder], "parent_id": target}, status=202)
+    ada.run("jobs", "cancel", job["id"])
+    wait_for("the job ends", lambda: ada.json("jobs")[0]["status"] != "running")
+    assert "canceled" in ada.run("jobs") and "The partial copy was removed" in ada.run("jobs")
+    assert ada.json("ls", team) == [] and len(ada.json("ls", "trip")) == 2_000
+    ada.stderr(NOT_FOUND, "jobs", "cancel", "123")
