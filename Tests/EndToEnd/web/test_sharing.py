@@ -133,6 +133,23 @@ def test_a_team_member_moves_a_file_to_the_team_drive(friend, team, sign_in):
     expect(bob.button("Upload")).to_be_visible()
 
 
+def test_a_selection_moves_to_the_team_drive_as_one_job(friend, team, sign_in):
+    changes = [{"action": "put", "path": f"{friend.name}/{number}.txt", "size": 0} for number in range(120)]
+    friend.send("POST", "batch", {"changes": changes})
+    friend.wait_at_every_edge("the edge knows the team", lambda api: api.send("GET", "teams")["teams"])
+    friend.send("PUT", f"content/{team}/1.txt", b"theirs", status=201)
+    bob = sign_in(friend)
+    expect(bob.link("0.txt")).to_be_visible()
+    bob.page.get_by_role("grid").press("Control+a")
+    bob.press("Move")
+    bob.page.get_by_role("treeitem", name=team).click()
+    bob.press("Move here")
+    bob.page.get_by_role("button", name="Keep both").click(timeout=60_000)
+    expect(bob.text(f"Moved 120 items to “{team}”")).to_be_visible()
+    assert friend.send("GET", f"files?path={team}")["files"] == 121
+    assert {job["selected"] for job in friend.send("GET", "jobs")["jobs"]} == {119, None}
+
+
 def test_done_shares_with_the_name_in_the_field_and_a_display_name_must_be_chosen(ada, user, friend, trip):
     title = f"Ben {unique('Ode')}"
     friend.send("PATCH", "me", {"display_name": title})

@@ -14,18 +14,21 @@ const verbs = {
     move: {running: "Moving", finished: "Moved"},
     rewind: {running: "Rewinding", finished: "Rewound"},
 };
+/** The most items that one job takes. */
+const maxSelection = 2_500;
 
 /**
- * Polls a job and shows its progress. Returns the resulting file.
+ * Polls a job, and shows its progress with a button that cancels it. Returns the resulting file.
  *
  * @param {API.Job} job
  */
 export async function waitForJob(job) {
+    const cancel = () => send("DELETE", `jobs/${job.id}`).catch(error => showError(error, "Couldn’t cancel"));
     let progress = null;
     try {
         for (let polls = 0; job.status === "running"; polls += 1) {
             if (polls > silentPolls) {
-                progress ??= toast("", {kind: "busy"});
+                progress ??= toast("", {kind: "busy", action: {text: "Cancel", run: cancel}});
                 progress.setText(describe(job));
             }
             await sleep(Math.min(minBackoffMilliseconds * 2 ** polls, maxBackoffMilliseconds));
@@ -37,14 +40,42 @@ export async function waitForJob(job) {
     } finally {
         progress?.();
     }
-    if (job.status === "failed") throw new Problem(409, {detail: job.detail ?? "The job failed"});
+    if (job.status !== "finished") throw new Problem(409, {detail: job.detail ?? "The job failed"});
     return drive.get(job.file_id);
 }
 
+/**
+ * Copies or moves items of one drive into a folder, as one job for each `maxSelection` of them.
+ *
+ * @param {"copy" | "move"} kind
+ * @param {Item[]} files
+ * @param {Item} folder
+ * @returns whether the server has taken them. It doesn't until an upgrade is confirmed, or if one is gone
+ * @throws if a job fails or is canceled, with a message that says where it stopped
+ */
+export async function runSelection(kind, files, folder) {
+    for (let start = 0; start < files.length; start += maxSelection) {
+        const body = {kind, ids: files.slice(start, start + maxSelection).map(({id}) => id), parent_id: folder.id};
+        const job = await send("POST", "jobs", {body}).catch(error => {
+            if (start > 0 || ![404, 405, 409, 501].includes(error.status)) throw error;
+            return null;
+        });
+        if (!job) return false;
+        await waitForJob(job);
+    }
+    return true;
+}
+
 /** @param {API.Job} job */
-function describe({kind, name, items, total_items: total}) {
+function title({name, selected}) {
+    return selected && selected > 1 ? format.count(selected, "item") : `“${name}”`;
+}
+
+/** @param {API.Job} job */
+function describe(job) {
+    const {kind, items, total_items: total} = job;
     const done = total > 1 ? `: ${items.toLocaleString("en-GB")} of ${format.count(total, "item")}` : "";
-    return `${verbs[kind].running} “${name}”${done}`;
+    return `${verbs[kind].running} ${title(job)}${done}`;
 }
 
 /** Shows the progress of the user's earlier jobs. Polling also restarts a job whose edge has died. */
@@ -52,10 +83,10 @@ export async function showRunningJobs() {
     const {jobs} = await send("GET", "jobs");
     for (const job of jobs.filter(({status}) => status === "running")) {
         waitForJob(job).then(
-            () => toast(`${verbs[job.kind].finished} “${job.name}”`),
+            () => toast(`${verbs[job.kind].finished} ${title(job)}`),
             error => {
                 // A quick job that another client has waited for leaves no record.
-                if (error.status !== 404) showError(error, `Couldn’t ${job.kind} “${job.name}”`);
+                if (error.status !== 404) showError(error, `Couldn’t ${job.kind} ${title(job)}`);
             });
     }
 }
