@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+import tarfile
 import time
 
 import pytest
@@ -47,3 +48,18 @@ def test_a_downloaded_archive_extracts_to_what_was_uploaded(user, tmp_path, name
     assert [name for name, path in files.items() if path.stat().st_mode & 0o100] == ["run.sh"]
     assert {path.stat().st_mtime for path in files.values()} == {MTIME}
     assert (root / "no files").is_dir()
+
+
+def test_a_tar_archive_has_a_file_that_moves_during_its_download(user):
+    top = f"{user.name}/moving"
+    for name, content in [("a/first", b"1"), ("m/large", os.urandom(24 << 20)), ("z/late", b"precious")]:
+        file = user.send("PUT", f"content/{top}/{name}?parents=true", content, status=201)
+    url = f"{user.url}/v1/archive/{top}?format=tar"
+    download = ["curl", "--fail", "--silent", "--noproxy", "*", "--oauth2-bearer", user.token, url]
+    with subprocess.Popen(download, stdout=subprocess.PIPE) as curl, tarfile.open(fileobj=curl.stdout, mode="r|") as tar:
+        names = []
+        for member in tar:
+            names.append(member.name)
+            if member.name == "moving/m/large":
+                user.send("PATCH", f"files/{file['id']}", {"path": f"{top}/a/late"})
+    assert "moving/a/late" in names
