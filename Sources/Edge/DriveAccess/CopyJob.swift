@@ -335,7 +335,7 @@ struct CopyJob: Sendable {
                 _ = try await self.createFolder(job, like: entry.item, at: place)
                 return .success(true)
             }
-            let copy = try await self.copy(job, entry.item, to: place)
+            let copy = try await self.copy(job, entry.item, to: place, hasMoved: entry.hasMoved)
             return .success(try await self.moveVersions(of: entry.item, to: copy, job))
         } catch { return .failure(error) }
     }
@@ -360,20 +360,26 @@ struct CopyJob: Sendable {
     }
 
     /// Copies a file, unless a previous edge already has.
+    ///
+    /// - Parameter hasMoved: Whether the file has got its path during the job. It then replaces
+    ///   what the job has copied there, or saving a document by renaming would fail the job.
     private func copy(
-        _ job: DriveJob, _ item: Item, to place: ItemPath
+        _ job: DriveJob, _ item: Item, to place: ItemPath, hasMoved: Bool = false
     ) async throws -> ItemNumber {
-        let copy = DriveAccess.Copy(
+        var copy = DriveAccess.Copy(
             ItemPath(from: item.number), in: job.source.drive, to: place, in: job.target.drive,
             by: try await self.current(), createsParents: true, isPart: true, isMove: job.isMove)
         do {
             return try await self.drives.copy(copy, on: self.loop).item.number
         } catch DriveRefusal.changed {
             let present = try await self.drive(job.target.drive).find(place).item
-            guard let file = present.file, let wanted = item.file, file.hasBytes(of: wanted),
+            guard let file = present.file, let wanted = item.file,
                 !job.isMarked || present.job?.id == job.id
             else { throw DriveRefusal.nameTaken }
-            return present.number
+            if file.hasBytes(of: wanted) { return present.number }
+            guard hasMoved else { throw DriveRefusal.nameTaken }
+            copy.precondition = .revision(present.revision)
+            return try await self.drives.copy(copy, on: self.loop).item.number
         }
     }
 }

@@ -66,6 +66,29 @@ import Testing
         }
     }
 
+    @Test(.ci) func `a copy succeeds with both files if two swap their names meanwhile`() throws {
+        try APIClient.run { _, ben in
+            try await ben.create((0..<30).map { "m\($0)/x" }, in: "ben/d")
+            var ids = [try await ben.create("ben/d/a", "1"), try await ben.create("ben/d/b", "2")]
+            let top = try await ben.id("ben/d")
+            for step in 0..<6 {
+                let copy = "ben/copy\(step)"
+                async let response = ben.expect(
+                    201, "POST files/\(top)/copy", ["path": .text(copy)])
+                try await ben.wait(.milliseconds(1 << step))
+                for (id, name) in [(ids[0], "c"), (ids[1], "a"), (ids[0], "b")] {
+                    try await ben.expect(200, "PATCH files/\(id)", ["name": .text(name)])
+                }
+                _ = try await response
+                let contents = [
+                    try await ben.content("\(copy)/a"), try await ben.content("\(copy)/b"),
+                ]
+                expectEqual(contents.sorted(), ["1", "2"], "at \(step)")
+                ids.reverse()
+            }
+        }
+    }
+
     @Test func `a zip archive of chosen files doesn't walk their folder`() throws {
         try APIClient.run { _, ben in
             try await ben.create((0..<60).map { "\($0)/x" }, in: "ben/d")
