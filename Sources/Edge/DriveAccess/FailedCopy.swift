@@ -54,7 +54,9 @@ struct FailedCopy {
             return inTrash
         }
         let top =
-            self.created.map { ItemPath(from: $0) }
+            self.created.flatMap {
+                PlantedBug.cleanUpOthersItems.isPlanted ? nil : ItemPath(from: $0)
+            }
             ?? ItemPath(from: target.number, [self.job.name])
         if try await self.remove(top, purging: isUnchanged) {
             return isUnchanged

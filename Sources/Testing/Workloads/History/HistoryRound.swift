@@ -129,12 +129,12 @@ struct HistoryRound {
         let source = try await self.transfer(
             self.folder, to: "\(editor.name)/\(self.name)-source", as: editor, isMove: false)
         // With these, the job lasts for several requests.
-        let padding = (0..<(clients.random.pick([16, 48]) ?? 0)).map { number -> JSONValue in
+        let padding = (0..<(clients.random.pick([24, 80]) ?? 0)).map { number -> JSONValue in
             ["action": "create-folder", "path": .text("\(source.id)/p\(number)")]
         }
         try await self.batch(padding, as: editor)
         let (target, isMove) = ("\(self.accounts.shared)/\(self.name)-copy", self.chance(0.3))
-        try await clients.call(
+        let job = try await clients.call(
             editor, isMove ? "PATCH" : "POST", "/v1/files/\(source.id)" + (isMove ? "" : "/copy"),
             ["path": .text(target)], headers: [("Prefer", "respond-async")])
         var found: APIResponse?
@@ -152,6 +152,12 @@ struct HistoryRound {
         }
         let deleted = self.chance(0.7) ? copy : source
         try await clients.call(editor, "DELETE", "/v1/files/\(deleted.id)")
+        // The round's next step would take the folder out of the clean-up's way.
+        for _ in 0..<20 {
+            let state = try await clients.call(editor, "GET", "/v1/jobs/\(job.id)")
+            guard state["status"] == "running" else { return }
+            try await clients.sleep(upTo: .milliseconds(400))
+        }
     }
 
     /// Deletes the folder, and tries one way to destroy it. Only the owner's session may succeed.

@@ -13,7 +13,9 @@ final class HistoryWorkload: SimulatedWorkload, @unchecked Sendable {
     static let name = "history"
     static let buckets = ["history-owner", "history-editor"]
 
-    private static let maxPause: Duration = .seconds(5)
+    private static let maxPause: Duration = .seconds(4)
+    /// How long it continues after the faults, which may leave time for only one whole round.
+    private static let calmSpan: Duration = .seconds(6)
 
     private let clients: FileClients
     private var accounts: HistoryRound.Accounts?
@@ -34,7 +36,8 @@ final class HistoryWorkload: SimulatedWorkload, @unchecked Sendable {
         let session = try await clients.call(owner, "POST", "/v1/me/file-sessions", [:])
         self.accounts = HistoryRound.Accounts(
             shared: shared,
-            device: APIClient(of: clients.cluster, token: session["token"]?.text ?? ""))
+            device: APIClient(
+                of: clients.cluster, name: "device", token: session["token"]?.text ?? ""))
     }
 
     func run(until end: Instant) async throws {
@@ -50,5 +53,7 @@ final class HistoryWorkload: SimulatedWorkload, @unchecked Sendable {
         await self.clients.probe(through: machine)
     }
 
-    func verify(through machines: [SimulatedNode]) async throws {}
+    func verify(through machines: [SimulatedNode]) async throws {
+        try await self.run(until: self.clients.now + Self.calmSpan)
+    }
 }
