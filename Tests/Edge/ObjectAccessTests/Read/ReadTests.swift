@@ -1,7 +1,7 @@
 import Catalog
 import ClusterClient
 import IORuntime
-import ObjectAccess
+@_spi(Unrestricted) import ObjectAccess
 import Placement
 import Primitives
 import SimulatedRuntime
