@@ -17,7 +17,7 @@ import Wire
             "row 147", "row 148",
             "query 165 ", "query 166 ",
             "command 320 ", "query 169 ", "query 170 ", "row 158", "row 159", "spelling ",
-            "shared-fingerprint ",
+            "shared-fingerprint ", "creating-claim ", "public-hosts ",
         ],
         ClusterVersion.release02.rawValue: [
             "grantee 4 ", "encrypted-url ", "unknown-age 101 ",
@@ -95,7 +95,12 @@ import Wire
             item: DriveItem(.root, in: ada.drive), recipient: ada, role: .viewer, name: "a",
             isFolder: false, sharedBy: ada, change: folder.change,
             fingerprint: FingerprintTests.hash)
+        var creating = IdentityTests.claim(nonce: 1)
+        creating.isCreation = true
+        let hosts = SetNodeAddress("a:1", of: NodeID(1), publicHosts: ["203.0.113.7"])
         return audited + [
+            Self.format("creating-claim", AnyCommand(creating).encoded),
+            Self.format("public-hosts", AnyCommand(hosts).encoded),
             Self.format("spelling", exact.encoded),
             Self.format("spelling", DriveRefusal.spelledDifferently.encoded),
             Self.format("shared-fingerprint", notice.encoded),
