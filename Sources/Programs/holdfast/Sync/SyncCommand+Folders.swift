@@ -124,8 +124,9 @@ extension SyncCommand {
             do {
                 _ = try await RemoteFolder.open(text, createsMissing: false, client: client)
                 return String(text.withoutTrailingSlash)
-            } catch FileClientError.noSuchDrive {
-                // It is a folder in the user's drive.
+            } catch {
+                // Without such a drive, it is a folder in the user's own.
+                guard case FileClientError.noSuchDrive = error else { throw error }
             }
         }
         return try await ClientCommand.path(text, client).withoutTrailingSlash.description
