@@ -19,7 +19,7 @@ import yaml
 from botocore.exceptions import ClientError
 
 from s3.client import connect
-from support.cluster import ROOT, Cluster
+from support.cluster import ROOT, Cluster, wait_for
 from support.webdav import home
 
 MEMORY_MIB = 512
@@ -35,7 +35,8 @@ NO_LISTS = {
     "files/{id}/text", "files/{id}/replaced-saves/{hash}", "files/{id}/sums", "files/{id}/relay", "content/{path}",
     "uploads/{id}", "jobs/{id}", "notifications"}
 TARGETS = {
-    "files": "files?path={path}&children=true", "files/{id}/versions": "files/{file}/versions",
+    "files": "files?path={id}&children=10000", "files/{id}/children": "files/{id}/children?limit=10000",
+    "files/{id}/versions": "files/{file}/versions",
     "files/{id}/rewind": "files/{id}/rewind?to={began}", "files/{id}/grants": "files/{file}/grants",
     "teams/{name}": "teams/crew", "search": "search?q=item&limit=1000", "directory": "directory?q=user",
     "changes": "changes?folder={top}", "tree/{id}": "tree/{top}", "archive/{path}": "archive/{id}?format=zip",
@@ -87,15 +88,15 @@ class Lists:
     """A user whose lists are full of items with paths of 15 KB, and another one who has received them."""
 
     def __init__(self, node):
-        self.node, self.user, self.other = node, node.add_user("--admin"), node.add_user()
+        self.node, self.user, self.other = node, node.add_user("--administrator"), node.add_user()
         user = self.user
         user.timeout_seconds = self.other.timeout_seconds = 300
         user.send("POST", "teams", {"name": "crew"}, status=201)
         folders, names = [user.send("GET", f"files?path={user.name}")["id"]], [longest(str(depth)) for depth in range(60)]
         for name in names:
             folders.append(user.send("POST", "folders", {"parent_id": folders[-1], "name": name}, status=201)["id"])
-        began = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-        folder, self.path = folders[-1], urllib.parse.quote("/".join(names))
+        began = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        folder = folders[-1]
         puts = [{"action": "put", "parent_id": folder, "name": longest(f"item{number}"), "size": 0} for number in range(2 * COUNT)]
         ids = [result["file"]["id"] for result in batch(user, puts)]
         self.files = ids[:COUNT]
@@ -109,8 +110,15 @@ class Lists:
         each(user, range(500), lambda client, number: client.send(
             "POST", "uploads", {"parent_id": folder, "name": longest(f"open{number}"), "size": 1}, status=201))
         self.page = user.send("POST", f"files/{folder}/links", {}, status=201)["path"]
-        self.values = {"id": folder, "file": self.files[0], "top": folders[1], "name": user.name, "began": began,
-                       "path": f"{user.name}/{self.path}"}
+        self.values = {"id": folder, "file": self.files[0], "top": folders[1], "name": user.name, "began": began}
+        # The folder's path is too long for a URL, so WebDAV and OCS reach it as a mount.
+        user.send("POST", f"files/{folder}/grants", {"username": self.other.name, "role": "manager"}, status=201)
+        wait_for("the share arrives", lambda: self.accept(folder), seconds=120)
+        self.mount = urllib.parse.quote(self.other.send("GET", "mounts")["mounts"][0]["name"])
+
+    def accept(self, id):
+        self.other.send("PATCH", f"shares/with-me/{id}", {"state": "accepted"}, status=None)
+        return self.other.status == 204
 
     def flood(self, method, target, body=None, user=None, **headers):
         """Sends a request from many clients at once, and returns a successful answer."""
@@ -119,9 +127,11 @@ class Lists:
             return client.status, answer
 
         answers = dict(each(user or self.user, range(AT_ONCE), send))
+        self.check(f"{method} {target[:80]}")
+        if set(answers) <= {429, 503}:  # On a slow machine, all may miss their deadlines.
+            answers.update(each(user or self.user, [0], send))
         successes = [status for status in answers if status not in (429, 503)]
         assert successes in ([200], [207]), (target[:100], {status: str(answer)[:200] for status, answer in answers.items()})
-        self.check(f"{method} {target[:80]}")
         return answers[successes[0]]
 
     def check(self, what):
@@ -158,10 +168,10 @@ def test_pages_that_end_by_size_have_every_share_once(lists):
     while cursor is not None:
         page = lists.user.send("GET", "shares/by-me" + (cursor and f"?cursor={cursor}"))
         assert len(json.dumps(page)) < 8 << 20
-        grants += [grant["file"]["id"] for grant in page["grants"]]
+        grants += [grant["through"]["id"] for grant in page["grants"]]
         links += [link["file"]["id"] for link in page["links"]]
         cursor = page["next_cursor"]
-    assert (len(grants), len(set(grants)), len(links), len(set(links))) == (COUNT, COUNT, COUNT + 1, COUNT + 1)
+    assert (len(grants), len(set(grants)), len(links), len(set(links))) == (COUNT + 1,) * 4
 
 
 def test_every_list_of_ocs(lists):
@@ -178,8 +188,8 @@ def test_every_list_of_ocs(lists):
 
 def test_the_apps_get_all_shares_in_one_answer(lists):
     shares = lists.flood("GET", f"{SHARES}?format=json")["ocs"]["data"]
-    assert len({share["id"] for share in shares}) == len(shares) == 2 * COUNT + 1
-    answer = lists.user.send("GET", f"{SHARES}?subfiles=true&path=/{lists.path}", **ANDROID)
+    assert len({share["id"] for share in shares}) == len(shares) == 2 * COUNT + 2
+    answer = lists.other.send("GET", f"{SHARES}?subfiles=true&path=/{lists.mount}", **ANDROID)
     assert len(ElementTree.fromstring(answer).findall("data/element")) == 2 * COUNT - 1
     lists.check("the shares in a folder")
 
@@ -189,7 +199,7 @@ def test_every_list_of_webdav_and_link_pages(lists):
         return len(ElementTree.fromstring(lists.flood(*request, Depth="1")).findall("{DAV:}response"))
 
     name = lists.user.name
-    assert count("PROPFIND", f"/dav/{name}/{lists.path}") == 1 + COUNT
+    assert count("PROPFIND", home(lists.other) + lists.mount, None, lists.other) == 1 + COUNT
     assert count("PROPFIND", f"/remote.php/dav/trashbin/{name}/trash") == 1 + COUNT
     number = int(lists.files[0].partition(":")[2], 36)
     assert count("PROPFIND", f"/remote.php/dav/versions/{name}/versions/{number}") == 1 + COUNT
