@@ -11,7 +11,7 @@ import Simulation
 import TestSupport
 import Testing
 
-/// A request for each route that reads or writes content, by ben, with whom ada shares `ada/docs`.
+/// A request for each route that reads or writes content, by ben, with whom ada shares her drive.
 ///
 /// Copies go to the team's drive `crew`. Once `slowDownDisks` has run, every request takes seconds.
 struct ContentCalls: Sendable {
@@ -33,7 +33,7 @@ struct ContentCalls: Sendable {
     /// One chunk, and too large to be stored inline.
     private static let small = [UInt8].large(20 << 10)
     private static let json = ["Content-Type: application/json"]
-    private static let files = "/remote.php/dav/files/ben/docs"
+    private static let files = "/remote.php/dav/files/ben/ada%20%28ada%29/docs"
 
     let ada: APIClient
     let ben: APIClient
@@ -66,8 +66,11 @@ struct ContentCalls: Sendable {
         try await ada.createTeam((ada, "manager"), (ben, "editor"))
         self.folder = try await ada.expect(201, "POST folders", ["path": "ada/docs"]).string("id")
         (self.ada, self.ben) = (ada, ben)
-        try await ada.grant("manager", on: self.folder, to: "ben")
-        try await ben.accept(self.folder)
+        try await ada.grant("manager", on: "ada:1", to: "ben")
+        try await ben.accept("ada:1")
+        try await ben.eventually {
+            try await ben.request("PROPFIND \(Self.files)", headers: ["Depth": "0"]).isSuccess
+        }
         let text = Array(String(repeating: "line\n", count: 8_000).utf8)
         let files: [(String, [UInt8])] = [
             ("sub/big", Self.content), ("small", Self.small), ("moved", Self.small),
@@ -152,7 +155,9 @@ struct ContentCalls: Sendable {
             "PUT files/\(self.id("b.txt"))/text?size=20000&save_id=0000000000000001",
             ["If-Match: \(etag)"], body: Array(Self.small.hexadecimal.prefix(20_000)))
         let size = JSONValue.integer(Self.small.count)
-        let batch: JSONValue = ["changes": [["op": "put", "path": "ada/docs/batch", "size": size]]]
+        let batch: JSONValue = [
+            "changes": [["action": "put", "path": "ada/docs/batch", "size": size]]
+        ]
         self.write(
             "v1 POST batch", "POST batch", ["Content-Type: application/octet-stream"],
             body: batch.line + Self.small)
@@ -249,10 +254,9 @@ struct ContentCalls: Sendable {
         self.read("dav COPY", "COPY /dav/ada/docs/sub/big", ["Destination: /dav/crew/by-dav"])
         self.read("dav MOVE", "MOVE /dav/ada/docs/moved-by-dav", ["Destination: /dav/crew/m"])
 
-        self.read("nextcloud preview", "GET /index.php/core/preview.png?file=docs/a.gif&x=64&y=64")
         let head =
             "--b\r\nContent-Length: \(Self.small.count)\r\nX-File-Mtime: 1700000000\r\n"
-            + "X-File-MD5: \(Self.small.md5)\r\nX-File-Path: /docs/bulk\r\n\r\n"
+            + "X-File-MD5: \(Self.small.md5)\r\nX-File-Path: /ada (ada)/docs/bulk\r\n\r\n"
         self.write(
             "nextcloud bulk", "POST /remote.php/dav/bulk",
             ["Content-Type: multipart/related; boundary=b"],
@@ -274,6 +278,8 @@ struct ContentCalls: Sendable {
         let question =
             #"<propfind xmlns="DAV:"><prop>"#
             + #"<fileid xmlns="http://owncloud.org/ns"/></prop></propfind>"#
+        let image = try await property("oc:fileid", of: "\(Self.files)/a.gif", question)
+        self.read("nextcloud preview", "GET /index.php/core/preview?fileId=\(image)&x=64&y=64")
         let big = try await property("oc:fileid", of: "\(Self.files)/sub/big", question)
         let direct = try await self.ben.expect(
             200, "POST /ocs/v2.php/apps/dav/api/v1/direct?format=json&fileId=\(big)")

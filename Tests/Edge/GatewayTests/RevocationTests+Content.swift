@@ -1,5 +1,6 @@
 import Catalog
 import Formats
+import Gateway
 import HTTPSyntax
 import Health
 import IORuntime
@@ -41,26 +42,26 @@ extension RevocationTests {
     ) throws {
         try Testbed(ContentCalls.settings).run(within: .seconds(900)) { testbed in
             let calls = try await ContentCalls(testbed)
-            let (ada, due) = (calls.ada, loss == .finding ? try await Self.dueContent(calls) : [])
+            let ada = calls.ada
+            if loss == .finding {
+                // No scanner listens there, so all content stays due.
+                try await testbed.configure(.scanning, ["clamd": "10.9.9.9:3310"])
+                try await ada.wait(.seconds(5))
+            }
             let before = try await ada.get("files/\(calls.folder)").value("size")
             ContentCalls.slowDownDisks(testbed)
             var requests: [OpenRequest] = []
-            // A finding also concerns a save over its file.
             let chosen = calls.calls.filter { loss != .finding || $0.need == .reading }
             for call in chosen { requests.append(try await call.begin(by: calls.ben)) }
             try await ada.wait(.milliseconds(200))
             switch loss {
             case .nothing: break
-            case .share: try await ada.call("DELETE", "/v1/files/\(calls.folder)/grants/ben")
+            case .share: try await ada.call("DELETE", "/v1/files/ada:1/grants/ben")
             case .user: try await ada.call("PATCH", "/v1/users/ben", ["disabled": true])
             case .finding:
-                for content in due {
-                    let finding = RecordScan(.infected(signature: "Test"), of: content)
-                    _ = try await testbed.retry {
-                        await $0.withAccess(on: testbed[0]) { access, _, deadline in
-                            try await access.metadata.submit(finding, deadline: deadline)
-                        }
-                    }
+                // The second finding in `old` is for its old version.
+                for name in calls.sources.keys.sorted() + ["old"] {
+                    try await Self.recordFinding(in: calls.sources[name] ?? "", testbed)
                 }
             }
             for (call, request) in zip(chosen, requests) {
@@ -79,26 +80,19 @@ extension RevocationTests {
         }
     }
 
-    /// Turns scanning on without a scanner, and returns the sources' content, which is then due.
-    private static func dueContent(_ calls: ContentCalls) async throws -> [DueContent] {
-        let testbed = calls.ada.testbed
-        try await testbed.configure(.scanning, ["clamd": "10.9.9.9:3310"])
-        try await calls.ada.wait(.seconds(5))
-        let drive = try #require(BucketName("ada"))
-        var due: [DueContent] = []
-        for (name, id) in calls.sources.sorted(by: { $0.key < $1.key }) {
-            let number = try #require(UInt64(id.dropFirst("ada:".count)))
-            var query = DueContentQuery(of: DriveItem(ItemNumber(rawValue: number), in: drive))
-            // The call reads its old version.
-            if name == "old" { query.after = VersionID(rawValue: 0) }
-            let found = try await testbed.retry { [query] in
-                await $0.withAccess(on: testbed[0]) { access, _, deadline in
-                    try await access.metadata.query(query, deadline: deadline).found
-                }
+    /// Records a finding for the newest content of a file that is due for a scan.
+    private static func recordFinding(in id: String, _ testbed: Testbed) async throws {
+        let query = DueContentQuery(of: try #require(DriveItem(id: id)))
+        let isRecorded = try await testbed.retry {
+            await $0.withAccess(on: testbed[0]) { access, _, deadline -> Bool in
+                let due = try await access.metadata.query(query, deadline: deadline)
+                guard let content = due.found?.target else { return false }
+                let finding = RecordScan(.infected(signature: "Test"), of: content)
+                _ = try await access.metadata.submit(finding, deadline: deadline)
+                return true
             }
-            due.append(try #require(found?.target, "\(name)"))
         }
-        return due
+        expectTrue(isRecorded, id)
     }
 
     @Test func `no decoder starts for a user who was disabled while waiting for it`() throws {

@@ -80,7 +80,8 @@ struct TTLCacheLoadTests {
 
     @Test func `a caller whose access ends doesn't fail those who share its load`() {
         self.run { world in
-            let deadline = world.loop.now + .seconds(30)
+            // Hashing an upload may outlast the deadlines of both.
+            let deadline = world.loop.now + .milliseconds(500)
             async let revoked: Int? = try? world.cache.value(
                 "k", in: world.environment, deadline: deadline
             ) {
@@ -88,7 +89,12 @@ struct TTLCacheLoadTests {
                 throw Denial.revoked(.role)
             }
             try await world.loop.sleep(for: .milliseconds(1))
-            try await expectEqual(world.ask(for: .seconds(5), after: .milliseconds(10)), 7)
+            let value = try await world.cache.value("k", in: world.environment, deadline: deadline)
+            {
+                try await world.loop.sleep(for: .milliseconds(1))
+                return 7
+            }
+            expectEqual(value, 7)
             await expectEqual(revoked, nil)
         }
     }
