@@ -40,8 +40,8 @@ import Testing
         try APIClient.run { _, ben in
             try await ben.expect(201, "PUT content/ben/a.bin", body: .large(3_000_000))
             // More than an archive reads ahead.
-            try await ben.create((0..<40).map { "\($0)" }, in: "ben/b")
-            let file = try await ben.create("ben/b/notes.txt")
+            try await ben.create((0..<40).map { "b\($0)" }, in: "ben")
+            let file = try await ben.create("ben/notes.txt")
             try await Self.save("the listed text", to: file, id: 1, by: ben)
             let download = try await OpenRequest(
                 ben, "GET archive/ben?format=\(format)", headers: ["Connection: close"])

@@ -86,7 +86,7 @@ extension DriveWorld {
         let charged = unwrap(try self.world.group.drive(ada.drive)).versionBytes
         let all = try saves + self.save(2...9)
         self.world.group.pass(.seconds(6 * 3_600 - 60))
-        try expectEqual(PayerChecker(self.world).excesses, [])
+        try expectEqual(PayerChecker(self.world, sentParts: 9).excesses, [])
         try expectEqual(self.readable(all), Array(repeating: true, count: 9))
         try expectEqual(self.versions(), ["t1"])
         try expectEqual(self.world.group.drive(ada.drive)?.versionBytes, charged)

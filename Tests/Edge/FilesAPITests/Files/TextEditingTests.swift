@@ -41,8 +41,9 @@ import Testing
         try await ben.wait(.seconds(2))
         for machine in [ben.testbed[0]] + ben.testbed.others(than: ben.testbed[0]) {
             for path in machine.disk.filePaths where path.hasSuffix(".segment") {
+                // This hits every piece of a large state, and misses the short text.
                 var offset: UInt64 = 20_000
-                while machine.disk.flipBits(0x10, in: path, at: offset) { offset += 40_000 }
+                while machine.disk.flipBits(0x10, in: path, at: offset) { offset += 6_000 }
             }
         }
     }
