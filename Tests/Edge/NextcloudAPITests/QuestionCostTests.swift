@@ -75,7 +75,7 @@ import Testing
                 {
                     try await carl.create("new"); try await carl.share("new", with: dora)
                 },
-                { try await carl.expect(204, "DELETE x") },
+                { try await carl.expect(204, "DELETE x/f5") },
             ]
             var known = ""
             for change in changes + [{}] {

@@ -122,7 +122,7 @@ import Testing
             let restore = dora.url("\(Self.versions)/restore/\(id)")
             try await dora.expect(409, "MOVE \(base)/\(seconds)", to: restore)
             let all = "files/\(try await dora.id(of: "a"))/versions"
-            let versions = try await dora.api.get(all).rows("versions", "id")
+            let versions = try await dora.api.get(all).rows("versions", "version_id")
             for (index, version) in versions.enumerated()
             where index != dates.firstIndex(of: shared) {
                 try await dora.api.expect(204, "DELETE \(all)/\(version)")

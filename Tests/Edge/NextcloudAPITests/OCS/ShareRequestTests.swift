@@ -230,9 +230,10 @@ import Testing
             // This app sends every setting back, including the placeholder for the password.
             let again =
                 "permissions=1&password=\(link.string("password"))&expireDate=&hideDownload=false"
-            let changed = try await iPhone.ocs("PUT \(Self.shares)/\(id)", again).has([
-                "expiration": .null
-            ])
+            let changed = try await iPhone.ocs("PUT \(Self.shares)/\(link.string("id"))", again)
+                .has([
+                    "expiration": .null
+                ])
             expectTrue(changed.string("password") != "")
             try await dora.anonymous.expect(401, "GET \(url)")
             try await Self.xmlShares(android, "DELETE", "/\(id)")
