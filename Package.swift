@@ -255,7 +255,7 @@ let package = Package(
         .target(
             name: "WebDAV",
             dependencies: [
-                "Catalog", "Cryptography", "DriveAccess", "Formats", "Gateway", "HTTPSyntax",
+                "Catalog", "DriveAccess", "Formats", "Gateway", "HTTPSyntax",
                 "HTTPTransport", "IORuntime", "ObjectAccess", "Primitives", "SyncPlan",
             ], path: "Sources/Edge/WebDAV"),
         .target(

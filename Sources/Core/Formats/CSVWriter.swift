@@ -15,7 +15,7 @@ public enum CSVWriter {
             if index > 0 { bytes.append(UInt8(ascii: ",")) }
             if case .number(let number) = value { bytes += number.utf8 }
             guard let text = value.text else { continue }
-            bytes += ("\"" + Self.escaped(text) + "\"").utf8
+            bytes += [UInt8(ascii: "\"")] + Self.escaped(text) + [UInt8(ascii: "\"")]
         }
         return bytes + Array("\r\n".utf8)
     }
@@ -23,23 +23,23 @@ public enum CSVWriter {
     /// Quotes protect nothing from a reader that splits at another separator: with semicolons,
     /// `1,"a;=6*7;.txt"` has the cell `=6*7`. So a cell may begin after any separator or space, and
     /// after any quotes that follow those.
-    private static func escaped(_ text: String) -> String {
+    private static func escaped(_ text: String) -> [UInt8] {
         let scalars = Array(text.unicodeScalars)
-        var result = String.UnicodeScalarView()
+        var result: [UInt8] = []
         var (followsSeparator, followsSpace) = (true, false)
         for (index, scalar) in scalars.enumerated() {
             // The dash of `a - b` would be a cell by itself, which is no formula.
             let isAlone = scalars.dropFirst(index + 1).first ?? " " == " "
             if followsSeparator || followsSpace && !isAlone, Self.formulaStarts.contains(scalar) {
-                result.append("'")
+                result.append(UInt8(ascii: "'"))
             }
-            result.append(scalar)
+            result += scalar.utf8
             switch scalar {
-            case "\"": result.append(scalar)
+            case "\"": result += scalar.utf8
             case " ": followsSpace = true
             case _: (followsSeparator, followsSpace) = (Self.separators.contains(scalar), false)
             }
         }
-        return String(result)
+        return result
     }
 }

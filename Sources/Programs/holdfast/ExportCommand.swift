@@ -110,8 +110,9 @@ private final class ExportDisplay: Sendable {
             switch event {
             case .reading(let what): self.progress("reading \(what)", &state.nextProgress)
             case .reached(let group, let index, let time):
+                let shown = ListTime.exact(ISOTime.textInSeconds(time))
                 Results.write(
-                    "group \(group): entry \(index), \(ListTime.exact(ISOTime.textInSeconds(time)))",
+                    "group \(group): entry \(index), \(shown)",
                     json: [
                         "group": group.rawValue, "entry": index.rawValue,
                         "time": ISOTime.text(time),

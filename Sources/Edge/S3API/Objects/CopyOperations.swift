@@ -75,7 +75,7 @@ package enum CopyOperations {
                 deadline: request.deadline
             ) { body in
                 guard let algorithm else { return body }
-                return ChecksummedBody(body, algorithm)
+                return CopiedPartBody(body, algorithm)
             } choose: { head in
                 try permission.check(head)
                 return try copy.range(of: head)
@@ -99,7 +99,7 @@ package enum CopyOperations {
 
 /// A copied part, with the checksum that its upload requires. Those of the source may cover more
 /// bytes, or use another algorithm.
-private final class ChecksummedBody: BodySource {
+private final class CopiedPartBody: BodySource {
     private let source: any BodySource
     private let algorithm: ChecksumAlgorithm
     private var checksum: BodyChecksum
