@@ -12,7 +12,7 @@ extension FoundObject {
         FoundObject(self.head, self.manifest ?? self.withheldManifest)
     }
 
-    /// The same content, withheld until it has a verdict.
+    /// A copy that is withheld until it has a verdict.
     public var awaitingVerdict: FoundObject {
         self.subject(to: ScanStatus(.pending, mayRead: false))
     }
