@@ -52,10 +52,10 @@ struct ContentCalls: Sendable {
         return settings
     }
 
-    /// Makes each read or write of a chunk take 1.5 s. Metadata is on another disk.
-    static func slowDownDisks(_ testbed: Testbed) {
+    /// Makes each read or write of a chunk take this long. Metadata is on another disk.
+    static func slowDownDisks(_ testbed: Testbed, to time: Duration = .milliseconds(1_500)) {
         for disk in testbed.cluster.machines.flatMap(\.chunkDisks) {
-            disk.conditions.accessTime = .milliseconds(1_500)...(.milliseconds(1_500))
+            disk.conditions.accessTime = time...time
             disk.conditions.evictionProbability = 1
         }
     }
@@ -331,7 +331,7 @@ extension ContentCalls.Call {
 
     /// Returns whether the call has succeeded. Some APIs report a failure with the status 200.
     func isServed(_ response: OpenRequest.Received) -> Bool {
-        let hasFailed = ["<Error>", #""error":true"#, #""error":{"#].contains {
+        let hasFailed = ["<Error>", #""error":true"#, #""problem":{"#].contains {
             response.text.contains($0)
         }
         return (200..<400).contains(response.status) && !hasFailed

@@ -49,7 +49,7 @@ extension RevocationTests {
                 try await ada.wait(.seconds(5))
             }
             let before = try await ada.get("files/\(calls.folder)").value("size")
-            ContentCalls.slowDownDisks(testbed)
+            ContentCalls.slowDownDisks(testbed, to: .seconds(2))
             var requests: [OpenRequest] = []
             let chosen = calls.calls.filter { loss != .finding || $0.need == .reading }
             for call in chosen { requests.append(try await call.begin(by: calls.ben)) }
@@ -64,8 +64,11 @@ extension RevocationTests {
                     try await Self.recordFinding(in: calls.sources[name] ?? "", testbed)
                 }
             }
+            // Every call now waits for a disk. If the rest were as slow, writes would time out.
+            ContentCalls.slowDownDisks(testbed, to: .microseconds(20))
             for (call, request) in zip(chosen, requests) {
                 let response = try await request.read(for: .seconds(60))
+                expectTrue(response.status < 500, "\(call.route): \(response.status)")
                 let isSpared = loss == .nothing || loss == .share && call.need == .nothing
                 expectEqual(
                     call.isServed(response), isSpared,
