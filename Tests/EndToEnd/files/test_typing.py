@@ -21,7 +21,7 @@ def stored_bytes(cluster):
 def prose():
     choices = random.Random(1)
     words = ["".join(choices.choices("etaoinshrdlucmfwyp", k=choices.randint(2, 9))) for _ in range(5_000)]
-    return "".join(" ".join(choices.choices(words, k=12)) + ".\n" for _ in range(14_000)).encode()[:1_000_000]
+    return "".join(" ".join(choices.choices(words, k=12)) + ".\n" for _ in range(14_000)).encode()[:990_000]
 
 
 def type_for_a_minute(user, file, words_per_place):
