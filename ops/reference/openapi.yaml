@@ -3451,10 +3451,10 @@ paths:
           application/json:
             schema:
               type: object
-              required: [kind, ids, parent_id]
+              required: [kind, items, parent_id]
               properties:
                 kind: {type: string, enum: [copy, move], description: A move must be to another drive}
-                ids: {type: array, minItems: 1, maxItems: 2500, items: {type: string}, description: Items of one drive}
+                items: {type: array, minItems: 1, maxItems: 2500, items: {type: string}, description: IDs in one drive}
                 parent_id: {type: string, description: The ID of the destination folder}
       responses:
         "202": {$ref: "#/components/responses/Job"}

@@ -32,7 +32,7 @@ extension Requests {
         public static let maxCount = 2_500
 
         public let kind: String
-        public let ids: [String]
+        public let items: [String]
         public let parentID: String
     }
 

@@ -5,7 +5,7 @@ import Testing
 
 /// Sample commands, queries and results about users and drives, for the format tests.
 enum DriveSamples {
-    private static let revision = VersionID(rawValue: 9)
+    static let revision = VersionID(rawValue: 9)
     private static let drive = ada.drive
     private static let deep = path("Ä/b", from: ItemNumber(rawValue: 5))
     private static let row = SlotRowName(
@@ -45,16 +45,6 @@ enum DriveSamples {
 
     static let twoFactor = TwoFactor(
         wrappedSecret: [1, 2, 3], recoveryCodes: [UsersTests.token(7), UsersTests.token(8)])
-
-    static func job(of user: UserName, _ id: UInt64) -> DriveJob {
-        var job = DriveJob(
-            id, of: user, started: Timestamp(milliseconds: 0),
-            source: DriveItem(.root, in: user.drive), sourceChange: self.revision,
-            target: DriveItem(ItemNumber(rawValue: 5), in: user.drive), name: name("copy"),
-            isMove: true, totalItems: 7, totalBytes: 9)
-        job.items = 3
-        return job
-    }
 
     static func auditEntry(by user: UserName) -> AuditEntry {
         AuditEntry(

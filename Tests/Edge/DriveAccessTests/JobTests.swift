@@ -253,7 +253,8 @@ import Testing
         let ids = names.compactMap { name in children.first { $0["name"]?.text == name }?["id"] }
         let parent = try await user.id(target)
         return try await user.expect(
-            202, "POST jobs", ["kind": .text(kind), "ids": .array(ids), "parent_id": .text(parent)])
+            202, "POST jobs",
+            ["kind": .text(kind), "items": .array(ids), "parent_id": .text(parent)])
     }
 
     @Test func `a selection is one job, which goes on after a name that is taken`() throws {
@@ -267,17 +268,17 @@ import Testing
             let end = try await Self.end(of: job, ben).has(["status": "failed", "selected": 11])
             expectTrue(end.string("detail").hasPrefix("Moved 10 of 11 selected items"))
             expectTrue(end.string("detail").contains("“3”"))
-            try await expectEqual(ben.names(in: "ben/a"), ["3"])
+            try await expectEqual(ben.names(in: ben.id("ben/a")), ["3"])
             try await expectEqual(ben.content("crew/b/sub/x"), "sub/x")
             try await expectEqual(ben.get("jobs").list("jobs").count, 1)
             let own = try await ben.id("ben/a")
             let lists: [JSONValue] = [[], [.text(own), .text(own)], [.text(own), "crew:1"]]
             for ids in lists {
                 try await ben.expect(
-                    400, "POST jobs", ["kind": "copy", "ids": ids, "parent_id": "crew:1"])
+                    400, "POST jobs", ["kind": "copy", "items": ids, "parent_id": "crew:1"])
             }
             try await ben.expect(
-                409, "POST jobs", ["kind": "copy", "ids": [.text(own)], "parent_id": .text(own)])
+                409, "POST jobs", ["kind": "copy", "items": [.text(own)], "parent_id": .text(own)])
         }
     }
 
@@ -292,7 +293,7 @@ import Testing
             ben.testbed[4].crash()
             try await Self.end(of: job, ben).has(["status": "finished"])
             try await ben.get("files?path=crew").has(["files": 121])
-            try await expectEqual(ben.names(in: "ben/a"), [])
+            try await expectEqual(ben.names(in: ben.id("ben/a")), [])
         }
     }
 

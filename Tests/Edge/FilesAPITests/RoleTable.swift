@@ -218,7 +218,7 @@ enum RoleTable {
         Row("GET jobs/<job>", unscopedCreators),
         Row("DELETE jobs/<job>", unscopedCreators, 204),
         Row(
-            "POST jobs", #"{"kind": "copy", "ids": ["<fresh>"], "parent_id": "<root>"}"#,
+            "POST jobs", #"{"kind": "copy", "items": ["<fresh>"], "parent_id": "<root>"}"#,
             unscopedEditors, 202),
     ]
 

@@ -49,7 +49,7 @@ def test_a_copy_replaces_files_beside_its_selection(ada, team):
 def test_a_job_is_canceled(ada, team):
     create(ada, 2_000)
     folder, target = (ada.api.send("GET", f"files?path={path}")["id"] for path in (f"{ada.name}/trip", team[1:-1]))
-    job = ada.api.send("POST", "jobs", {"kind": "move", "ids": [folder], "parent_id": target}, status=202)
+    job = ada.api.send("POST", "jobs", {"kind": "move", "items": [folder], "parent_id": target}, status=202)
     ada.run("jobs", "cancel", job["id"])
     wait_for("the job ends", lambda: ada.json("jobs")[0]["status"] != "running")
     assert "canceled" in ada.run("jobs") and "The partial copy was removed" in ada.run("jobs")

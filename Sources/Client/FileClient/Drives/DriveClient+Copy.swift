@@ -52,7 +52,7 @@ extension DriveClient {
         _ files: [FileDocument], into folder: FileDocument, isMove: Bool
     ) async throws(FileClientError) -> Bool {
         let selection = Requests.Selection(
-            kind: isMove ? "move" : "copy", ids: files.map(\.id), parentID: folder.id)
+            kind: isMove ? "move" : "copy", items: files.map(\.id), parentID: folder.id)
         let job: JobDocument
         do throws(FileClientError) {
             job = try await self.fetch(API.createJob(body: selection, about: folder.path))

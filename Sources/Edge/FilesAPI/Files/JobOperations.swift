@@ -43,12 +43,13 @@ enum JobOperations {
         guard ["copy", "move"].contains(body.kind) else {
             throw Refusal.invalid("kind", "kind must be copy or move")
         }
-        let sources = try body.ids.map { try FileReference(id: $0, field: "ids") }
+        let sources = try body.items.map { try FileReference(id: $0, field: "items") }
         let (numbers, limit) = (sources.map(\.path.start), CatalogLimits.itemsPerSelection)
         guard let drive = sources.first?.drive, sources.allSatisfy({ $0.drive == drive }),
             numbers.count <= limit, Set(numbers).count == numbers.count
         else {
-            throw Refusal.invalid("ids", "ids must name 1 to \(limit) different items of one drive")
+            throw Refusal.invalid(
+                "items", "items must name 1 to \(limit) different items of one drive")
         }
         let folder = try FileReference(id: body.parentID, field: "parent_id")
         guard body.kind == "copy" || folder.drive != drive else {

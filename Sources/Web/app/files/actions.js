@@ -12,7 +12,7 @@ import {folderName, locationOf} from "../core/locations.js";
 import {nameOf} from "../core/display-names.js";
 import {download} from "./downloads.js";
 import {isPhoto} from "./file-types.js";
-import {runSelection, waitForJob} from "./jobs.js";
+import {transferSelection, waitForJob} from "./jobs.js";
 import {foldName, uniqueName} from "./names.js";
 import {isBlocked} from "./scan.js";
 
@@ -160,7 +160,7 @@ export class FileActions {
             this.#left(file);
             this.#changed(result);
         };
-        const {done, rest} = await this.#transferSelection("move", moving, folder, arrived);
+        const {done, rest} = await transferSelection("move", moving, folder, arrived);
         const others = await this.#transferAll(rest, folder, "Moving", async (file, options) => {
             // A file that has replaced another is gone, so a retry doesn't find it.
             const result = await transfer(file, folder, () => drive.move(file, folder, options),
@@ -238,7 +238,7 @@ export class FileActions {
      * @returns whether anything was copied
      */
     async copy(files, folder) {
-        const {done, rest} = await this.#transferSelection("copy", files, folder, (_, copy) => this.#changed(copy));
+        const {done, rest} = await transferSelection("copy", files, folder, (_, copy) => this.#changed(copy));
         const others = await this.#transferAll(rest, folder, "Copying", async (file, options) => {
             const copy = () => drive.copy(file, folder, options);
             const created = await transfer(file, folder, copy, ({kind}) => kind === "name-taken");
@@ -279,42 +279,6 @@ export class FileActions {
         files.filter(file => !isBlocked(file)).forEach((file, index) => setTimeout(() => {
             download(file, file.kind === "folder" ? `${folderName(file)}.zip` : file.name);
         }, index * 300));
-    }
-
-    /**
-     * Moves or copies, as one job, the items that would each need their own and whose names are free.
-     *
-     * @param {"copy" | "move"} kind
-     * @param {Item[]} files
-     * @param {Item} folder
-     * @param {(file: Item, result: Item) => void} arrived
-     * @returns the items that have arrived, and those that are left to `#transferAll`
-     */
-    async #transferSelection(kind, files, folder, arrived) {
-        const slow = files.filter(file => !drive.areInDriveOf(folder, [file]) || kind === "copy" && file.kind === "folder");
-        const untouched = {done: [], rest: files};
-        if (slow.length < 2) return untouched;
-        const list = async () => new Map((await drive.childrenOf(folder)).map(child => [foldName(child.name), child]));
-        const failure = `${kind === "move" ? "Moving" : "Copying"} ${format.items(files)} failed`;
-        /** @type {Item[]} */
-        let selection = [];
-        try {
-            const names = new Set((await list()).keys());
-            selection = slow.filter(file => {
-                const name = foldName(file.name);
-                return drive.areInDriveOf(slow[0], [file]) && !names.has(name) && names.add(name);
-            });
-            if (selection.length < 2 || !await runSelection(kind, selection, folder)) return untouched;
-        } catch (error) {
-            showError(error, failure);
-            // A name in the folder may now be a partial copy's, which Undo must not move back.
-            return {done: [], rest: []};
-        }
-        const results = await list().catch(() => new Map());
-        const done = selection.filter(file => results.has(foldName(file.name)));
-        for (const file of done) arrived(file, results.get(foldName(file.name)));
-        const selected = new Set(selection);
-        return {done, rest: files.filter(file => !selected.has(file))};
     }
 
     /**

@@ -4,6 +4,7 @@ import {Problem, sleep, send} from "../api/client.js";
 import * as drive from "../api/drive.js";
 import {toast, showError} from "../components/toasts.js";
 import * as format from "../core/format.js";
+import {foldName} from "./names.js";
 
 const minBackoffMilliseconds = 100;
 const maxBackoffMilliseconds = 800;
@@ -45,6 +46,42 @@ export async function waitForJob(job) {
 }
 
 /**
+ * Moves or copies, as one job, the items that would each need their own and whose names are free.
+ *
+ * @param {"copy" | "move"} kind
+ * @param {Item[]} files
+ * @param {Item} folder
+ * @param {(file: Item, result: Item) => void} arrived
+ * @returns the items that have arrived, and those that are left to transfer one by one
+ */
+export async function transferSelection(kind, files, folder, arrived) {
+    const slow = files.filter(file => !drive.areInDriveOf(folder, [file]) || kind === "copy" && file.kind === "folder");
+    const untouched = {done: [], rest: files};
+    if (slow.length < 2) return untouched;
+    const list = async () => new Map((await drive.childrenOf(folder)).map(child => [foldName(child.name), child]));
+    const failure = `${kind === "move" ? "Moving" : "Copying"} ${format.items(files)} failed`;
+    /** @type {Item[]} */
+    let selection = [];
+    try {
+        const names = new Set((await list()).keys());
+        selection = slow.filter(file => {
+            const name = foldName(file.name);
+            return drive.areInDriveOf(slow[0], [file]) && !names.has(name) && names.add(name);
+        });
+        if (selection.length < 2 || !await runSelection(kind, selection, folder)) return untouched;
+    } catch (error) {
+        showError(error, failure);
+        // A name in the folder may now be a partial copy's, which Undo must not move back.
+        return {done: [], rest: []};
+    }
+    const results = await list().catch(() => new Map());
+    const done = selection.filter(file => results.has(foldName(file.name)));
+    for (const file of done) arrived(file, results.get(foldName(file.name)));
+    const selected = new Set(selection);
+    return {done, rest: files.filter(file => !selected.has(file))};
+}
+
+/**
  * Copies or moves items of one drive into a folder, as one job for each `maxSelection` of them.
  *
  * @param {"copy" | "move"} kind
@@ -53,9 +90,9 @@ export async function waitForJob(job) {
  * @returns whether the server has taken them. It doesn't until an upgrade is confirmed, or if one is gone
  * @throws if a job fails or is canceled, with a message that says where it stopped
  */
-export async function runSelection(kind, files, folder) {
+async function runSelection(kind, files, folder) {
     for (let start = 0; start < files.length; start += maxSelection) {
-        const body = {kind, ids: files.slice(start, start + maxSelection).map(({id}) => id), parent_id: folder.id};
+        const body = {kind, items: files.slice(start, start + maxSelection).map(({id}) => id), parent_id: folder.id};
         const job = await send("POST", "jobs", {body}).catch(error => {
             if (start > 0 || ![404, 405, 409, 501].includes(error.status)) throw error;
             return null;

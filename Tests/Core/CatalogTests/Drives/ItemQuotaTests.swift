@@ -50,13 +50,18 @@ import Testing
         try expectEqual(world.send(restore), .driveRefused(.tooManyFiles))
     }
 
-    @Test func `empty versions are evicted, and empty trash blocks new items`() throws {
+    @Test func `empty versions are evicted, and empty trash stays within twice the limit`() throws {
         let world = self.world
         for _ in 0..<130 { try #require(try self.store("a") == nil) }
         try expectEqual(self.row.historyItems, 1_000)
         try world.change(world.delete(path("a")))
         try self.fill("d")
         try world.change(world.delete(path("d")))
+        for _ in 0..<200 {
+            guard try self.store("b") == nil else { break }
+            try world.change(world.delete(path("b")))
+        }
+        try expectEqual(self.row.historyItems, 2_000)
         try expectEqual(world.send(world.makeFolder(path("e"))), .driveRefused(.trashFull))
         try world.send(EmptyTrash(of: ada.drive, by: ada))
         try world.change(world.makeFolder(path("e")))

@@ -4,6 +4,18 @@ import TestSupport
 import Testing
 import Wire
 
+extension DriveSamples {
+    static func job(of user: UserName, _ id: UInt64) -> DriveJob {
+        var job = DriveJob(
+            id, of: user, started: Timestamp(milliseconds: 0),
+            source: DriveItem(.root, in: user.drive), sourceChange: self.revision,
+            target: DriveItem(ItemNumber(rawValue: 5), in: user.drive), name: name("copy"),
+            isMove: true, totalItems: 7, totalBytes: 9)
+        job.items = 3
+        return job
+    }
+}
+
 @Suite struct RecordJobTests {
     @Test func `a job's first record has the log's time, even if the edge's clock is ahead`() throws
     {
