@@ -29,7 +29,7 @@ extension StoredFile {
 extension FileDetails {
     /// The user metadata in which S3 clients send and get the time, in seconds since 1970.
     public static let timeHeader = "mtime"
-    /// The same for the flags, which are either `true` or absent.
+    /// The user metadata for the flags, which is either `true` or absent.
     public static let (executableHeader, ownerOnlyHeader) = ("executable", "owner-only")
 
     /// Takes the flags, the encoding and the time of creation from the file that this one replaces,
