@@ -77,7 +77,7 @@ import Wire
     public let folderName: ItemName?
     public private(set) var object: FoundObject
 
-    /// The same file, with its content withheld until that has a verdict.
+    /// A copy whose content is withheld until it has a verdict.
     public var awaitingVerdict: FoundContent {
         var content = self
         content.object = self.object.awaitingVerdict

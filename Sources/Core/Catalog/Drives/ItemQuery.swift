@@ -45,7 +45,7 @@ import Wire
     public var item: Item { self.located.item }
     public var role: DriveRole { self.located.role }
 
-    /// The same item, with its content withheld until that has a verdict.
+    /// A copy whose content is withheld until it has a verdict.
     public var awaitingVerdict: FoundItem {
         var found = FoundItem(located: self.located, object: self.object?.awaitingVerdict)
         found.scan = found.object?.scan
