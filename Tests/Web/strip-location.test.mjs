@@ -18,7 +18,7 @@ const movie = bytes(box("ftyp", "isom"), box("mdat", "GPSGPS!pixelsGPS"), box("u
 const exif = bytes("Exif\0\0MM\0*", 8, "\0\x02\x01\x12\0\x03", 1, 0x60000, "\x92\x7c\0\x07", 4, "GPS!", 0);
 const jpeg = bytes("\xff\xd8\xff\xe1\0", [exif.length + 2], exif, "\xff\xda\0\x02pixels\xff\0\xff\xd0more\xff\xd9GPS");
 
-test("a movie keeps its size and its pictures, and loses its other tracks", async () => {
+test("a movie keeps its size and its images, and loses its other tracks", async () => {
     const copy = await strip(movie);
     assert.deepEqual([copy.length, copy.includes("GPS"), copy.includes("\0".repeat(7) + "pixels\0\0\0")], [movie.length, false, true]);
 });

@@ -25,7 +25,7 @@ def located_files(folder):
     def directory(*entries):
         return struct.pack("<H", len(entries)) + b"".join(struct.pack("<HHII", *entry) for entry in entries) + bytes(4)
 
-    # The orientation, a maker's note, and the GPS directory.
+    # The orientation, a camera's private note, and the GPS directory.
     exif = (b"Exif\0\0II*\0" + struct.pack("<I", 8) + directory((0x112, 3, 1, 6), (0x8769, 4, 1, 50), (0x8825, 4, 1, 68))
             + directory((0x927C, 7, 6, 110)) + directory((2, 5, 3, 86)) + LATITUDE + b"Minato")
     xmp = b'http://ns.adobe.com/xap/1.0/\0<x:xmpmeta xmlns:x="adobe:ns:meta/"><City>Minato</City></x:xmpmeta>'

@@ -1,6 +1,6 @@
 // Removes the location from a photo or a video, without decoding its pixels.
 //
-// A location hides in many places: Exif's GPS directory, a maker's private notes, XMP, IPTC, a second image or a video
+// A location hides in many places: Exif's GPS directory, a camera's private notes, XMP, IPTC, a second image or a video
 // behind the first, and a video's tracks of timed data. So this keeps only what it knows to be harmless, and gives up on
 // whatever it can't parse. Where a format has offsets, the rest is overwritten with zeros, so that nothing moves.
 
@@ -242,7 +242,7 @@ class BoxFile {
     }
 
     /**
-     * Returns whether a track has pictures or sound. If not, it erases its samples.
+     * Returns whether a track has images or sound. If not, it erases its samples.
      *
      * @param {Box} track
      */
