@@ -61,6 +61,7 @@ def test_a_file_with_a_password_tells_its_sender_and_its_owner(tmp_path, visit):
         (tmp_path / "large.bin").write_bytes(os.urandom(5 << 20))
         page = visit(cluster.url() + link).page
         page.locator("input[type=file]").set_input_files([tmp_path / name for name in ("fine.txt", "locked.zip", "large.bin")])
+        page.get_by_label("Your name").fill("Cleo")
         page.get_by_role("button", name="Upload", exact=True).click()
         expect(page.get_by_text("Uploaded 3 files, but 2 can’t be opened yet.")).to_be_visible(timeout=30_000)
         expect(page.get_by_text("It is protected by a password")).to_be_visible()
