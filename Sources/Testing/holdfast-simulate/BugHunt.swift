@@ -64,8 +64,9 @@ extension PlantedBug {
         case .skipPermissionCheck, .keepRevokedGrant:
             (["--workload", "access", "--nodes", "1"], 30)
         case .keepChangedFile: (["--workload", "access", "--nodes", "1"], 300)
-        case .purgeWithoutSignIn, .revealHistory, .cleanUpOthersItems:
-            (["--workload", "history", "--nodes", "1"], 60)
+        case .purgeWithoutSignIn, .revealHistory: (["--workload", "history", "--nodes", "1"], 100)
+        // On one node, a job needs no network, and is over before its editor can interfere.
+        case .cleanUpOthersItems: (["--workload", "history", "--nodes", "3"], 300)
         case .ignoreLock: (["--workload", "files", "--nodes", "1"], 30)
         case .unsyncedChunk: (["--workload", "files", "--nodes", "1"], 100)
         case .unsyncedLog, .ignoreInvalidation: (["--workload", "objects"], 30)

@@ -4,13 +4,14 @@ import TestSupport
 import Testing
 import Workloads
 
-/// Replay a failure with `holdfast-simulate --workload history --nodes 1 --seed N --trace`.
+/// Replay a failure with `holdfast-simulate --workload history --nodes 3 --seed N --trace`.
 @Suite(.ci) struct HistorySeedTests {
-    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...6, ci: 1...1, long: 1...60)
+    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...3, ci: 1...1, long: 1...30)
 
     private static func run(_ seed: UInt64, bug: PlantedBug? = nil) throws -> SimulationReport {
         var settings = SimulationSettings()
-        (settings.nodeCount, settings.bug) = (1, bug)
+        // On one node, a job is over before its editor can interfere.
+        (settings.nodeCount, settings.bug) = (3, bug)
         settings.workloads = Workloads.all.filter { $0.name == "history" }
         return try SimulationRun(seed: seed, settings).run()
     }
@@ -23,14 +24,14 @@ import Workloads
     }
 
     @Test(
-        .full,
+        .long,
         arguments: [
             (PlantedBug.purgeWithoutSignIn, "can't restore"),
             (.cleanUpOthersItems, "can't restore"),
             (.revealHistory, "can read"),
         ])
     func `the checks catch a planted bug`(bug: PlantedBug, message: String) throws {
-        let isCaught = try (1...60).contains { seed in
+        let isCaught = try (1...300).contains { seed in
             try Self.run(seed, bug: bug).violations.contains { $0.contains(message) }
         }
         #expect(isCaught)

@@ -129,7 +129,7 @@ struct HistoryRound {
         let source = try await self.transfer(
             self.folder, to: "\(editor.name)/\(self.name)-source", as: editor, isMove: false)
         // With these, the job lasts for several requests.
-        let padding = (0..<(clients.random.pick([24, 80]) ?? 0)).map { number -> JSONValue in
+        let padding = (0..<(clients.random.pick([24, 80, 160]) ?? 0)).map { number -> JSONValue in
             ["action": "create-folder", "path": .text("\(source.id)/p\(number)")]
         }
         try await self.batch(padding, as: editor)
