@@ -181,8 +181,21 @@ struct SlotMoveGroups {
         let world = try DriveWorld(self.source, owner: Self.user)
         try world.change(world.put(path("large-\(number)"), size: SizeRanking.minBytes))
         // This leaves an idle webhook, which any later write would wake.
+        try self.leaveCancellation(of: "canceled-\(number)", world)
         try self.leaveFiles(in: "files-\(number)")
         try world.sampleUsage()
+    }
+
+    /// Leaves a file's `Cancellations`, and a share that has a fingerprint.
+    private func leaveCancellation(of name: String, _ world: DriveWorld) throws {
+        try world.confirmUpgrade()
+        let file = DriveItem(try world.declare(name).number, in: world.drive)
+        let upload = try world.declareUpload(name)
+        try world.send(RecordCancellation(of: UploadName(bucket: world.drive, id: upload.id)))
+        let notice = ShareNotice(
+            item: file, recipient: Self.user, role: .viewer, name: name, isFolder: false,
+            sharedBy: ada, change: upload.id.version, fingerprint: FingerprintTests.hash)
+        try world.send(RecordShare(notice))
     }
 
     /// Creates a signed-in user with files, versions and trash.

@@ -100,6 +100,21 @@ import Testing
         try expectEqual(self.world.send(open), .driveRefused(.forbidden))
     }
 
+    @Test(arguments: [false, true])
+    func `a cancellation and a share's fingerprint are stored only after the upgrade`(
+        isConfirmed: Bool
+    ) throws {
+        if isConfirmed { try self.world.confirmUpgrade() }
+        let file = DriveItem(try self.world.declare("a").number, in: ada.drive)
+        let upload = UploadName(bucket: ada.drive, id: try self.world.declareUpload("a").id)
+        try self.world.send(RecordCancellation(of: upload))
+        try self.world.change(
+            SetGrant(.viewer, to: user("eve"), on: path("a"), in: ada.drive, by: ada))
+        let notice = unwrap(try self.world.group.view.shareNotices(limit: 1).first)
+        try expectEqual(self.world.query(CancellationsQuery(of: file)).found != nil, isConfirmed)
+        expectEqual(notice.fingerprint != nil, isConfirmed)
+    }
+
     @Test func `the IDs of parts end with their upload`() throws {
         let name = UploadName(bucket: ada.drive, id: try self.world.declareUpload("a").id)
         let query = ChunkIDsQuery(page: 0, of: name)
