@@ -118,14 +118,17 @@ extension UserDrives {
         of sources: [Source], after cursor: ItemShare.Cursor?, limit: Int,
         where isWanted: (ItemShare.Access) -> Bool
     ) async throws -> Page<ItemShare, ItemShare.Cursor> {
-        var found: [ItemShare.Access] = []
+        var (found, isCut) = ([ItemShare.Access](), false)
         // One more than the limit shows that another page follows.
-        for step in sources.batches(of: Self.drivesPerStep) where found.count <= limit {
-            found += try await self.read(step, after: cursor, limit: limit + 1, where: isWanted)
+        for step in sources.batches(of: Self.drivesPerStep) where found.count <= limit && !isCut {
+            let read = try await self.read(step, after: cursor, limit: limit + 1, where: isWanted)
+            (found, isCut) = (found + read.shares, read.isCut)
         }
         var page = Page<ItemShare, ItemShare.Cursor>()
         guard !found.isEmpty else { return page }
-        if found.count > limit { page.next = ItemShare.Cursor(after: found[limit - 1]) }
+        if found.count > limit || isCut {
+            page.next = found.prefix(limit).last.map(ItemShare.Cursor.init(after:))
+        }
         let rules = try await self.access.query(DriveRulesQuery(), deadline: self.deadline).links
         var sizeBytes = 0
         for step in Array(found.prefix(limit)).batches(of: Self.itemsPerStep) {
@@ -144,11 +147,12 @@ extension UserDrives {
         return page
     }
 
-    /// Returns up to `limit` grants and as many links of each drive.
+    /// Returns up to `limit` grants and as many links of each drive. Grants come with their paths, so
+    /// the result is cut after a drive whose grants have filled a page.
     private func read(
         _ sources: [Source], after cursor: ItemShare.Cursor?, limit: Int,
         where isWanted: (ItemShare.Access) -> Bool
-    ) async throws -> [ItemShare.Access] {
+    ) async throws -> (shares: [ItemShare.Access], isCut: Bool) {
         var (grantQueries, linkQueries) = ([GrantsQuery](), [AllShareLinksQuery]())
         for source in sources {
             let start = cursor?.drive == source.drive ? cursor : nil
@@ -161,17 +165,30 @@ extension UserDrives {
             }
             linkQueries.append(links)
         }
-        let grants: [[ItemShare.Access]] = try await self.elements(of: grantQueries, limit: limit) {
+        var sizes: [BucketName: Int] = [:]
+        func isFull(_ drive: BucketName) -> Bool {
+            sizes[drive, default: 0] > CatalogLimits.pageBytes
+        }
+        let grants: [[ItemShare.Access]] = try await self.elements(
+            of: grantQueries, limit: limit, until: { isFull($0.drive) }
+        ) {
             (query: GrantsQuery, row: ItemGrant) -> ItemShare.Access? in
             let item = DriveItem(row.located.item.number, in: query.drive)
             let access = ItemShare.Access.grant(row.grant, to: row.recipient, on: item)
-            return isWanted(access) ? access : nil
+            guard isWanted(access) else { return nil }
+            sizes[query.drive, default: 0] += row.encoded.count
+            return access
         }
-        let links: [[ItemShare.Access]] = try await self.elements(of: linkQueries, limit: limit) {
+        let whole = sources.prefix { !isFull($0.drive) }.count
+        let links: [[ItemShare.Access]] = try await self.elements(
+            of: Array(linkQueries.prefix(whole)), limit: limit, until: { _ in false }
+        ) {
             (_: AllShareLinksQuery, link: ShareLink) -> ItemShare.Access? in
             isWanted(.link(link)) ? .link(link) : nil
         }
         let byDrive = Dictionary(grouping: (grants + links).joined(), by: \.item.drive)
-        return sources.flatMap { byDrive[$0.drive] ?? [] }
+        return (
+            sources.prefix(whole + 1).flatMap { byDrive[$0.drive] ?? [] }, whole < sources.count
+        )
     }
 }

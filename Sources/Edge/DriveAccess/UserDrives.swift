@@ -40,12 +40,15 @@ package struct UserDrives: Sendable {
     /// Returns all elements of each listing, or none where a drive has refused it.
     package func elements<Q: PagedQuery, Element>(of queries: [Q]) async throws -> [[Element]]
     where Q.Answer == Page<Element, KeySuffix> {
-        try await self.elements(of: queries, limit: .max) { (_: Q, row: Element) in row }
+        try await self.elements(of: queries, limit: .max, until: { _ in false }) {
+            (_: Q, row: Element) in row
+        }
     }
 
-    /// Follows the pages of several listings together, until each has yielded `limit` elements.
+    /// Follows the pages of several listings together, until each has yielded `limit` elements,
+    /// or `isEnough`.
     func elements<Q: PagedQuery, Row, Element>(
-        of queries: [Q], limit: Int, _ transform: (Q, Row) -> Element?
+        of queries: [Q], limit: Int, until isEnough: (Q) -> Bool, _ transform: (Q, Row) -> Element?
     ) async throws -> [[Element]] where Q.Answer == Page<Row, KeySuffix> {
         try await PageCollection.read(by: self.deadline) {
             var (queries, unfinished) = (queries, Array(queries.indices))
@@ -59,7 +62,9 @@ package struct UserDrives: Sendable {
                     lists[index] += elements.prefix(missing)
                     queries[index].after = page?.next
                 }
-                unfinished.removeAll { queries[$0].after == nil || lists[$0].count >= limit }
+                unfinished.removeAll {
+                    queries[$0].after == nil || lists[$0].count >= limit || isEnough(queries[$0])
+                }
             }
             return lists
         }
