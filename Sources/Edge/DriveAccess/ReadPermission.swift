@@ -71,7 +71,7 @@ package struct ReadPermission: Sendable {
         }
     }
 
-    /// For what the system reads to scan, hash, index or convert it. No user gets these bytes, and
+    /// Lets the system read content to scan, hash, index or convert it. No user gets the bytes, and
     /// the results have permissions of their own.
     init(forSystemIn drive: BucketName, _ drives: DriveAccess, on loop: any EventLoop) {
         (self.drive, self.objects, self.loop) = (drive, drives.objects, loop)
