@@ -339,7 +339,7 @@ enum DriveSamples {
             CommandResult(DeleteFileVersions.Outcome.fileVersionsDeleted(count: 2, next: revision)),
             CommandResult(RevokeNestedShareLinks.Outcome.nestedLinksRevoked(next: [1])),
         ]
-            + DriveRefusal.allCases.filter { $0 != .spelledDifferently }.map {
+            + DriveRefusal.allCases.filter { !FormatManifestTests.refusals.contains($0) }.map {
                 CommandResult(DriveOutcome.driveRefused($0))
             }
     }

@@ -17,7 +17,7 @@ import Wire
             "row 147", "row 148",
             "query 165 ", "query 166 ",
             "command 320 ", "query 169 ", "query 170 ", "row 158", "row 159", "spelling ",
-            "shared-fingerprint ", "creating-claim ", "public-hosts ",
+            "shared-fingerprint ", "creating-claim ", "public-hosts ", "drive-refusal ",
         ],
         ClusterVersion.release02.rawValue: [
             "grantee 4 ", "encrypted-url ", "unknown-age 101 ",
@@ -49,6 +49,12 @@ import Wire
             "command 34 ", "command 35 ", "command 36 ", "query 28 ", "query 29 ", "row 166",
             "row 167",
         ],
+    ]
+
+    /// The refusals that a version after the first introduced.
+    static let refusals: [DriveRefusal] = [
+        .spelledDifferently, .tooManyGrants, .tooManyLinks, .tooManyUploads, .tooManyLocks,
+        .tooManyHolders,
     ]
 
     /// The kinds of formats that nodes only send each other. All others are, or may be, stored.
@@ -102,7 +108,6 @@ import Wire
             Self.format("creating-claim", AnyCommand(creating).encoded),
             Self.format("public-hosts", AnyCommand(hosts).encoded),
             Self.format("spelling", exact.encoded),
-            Self.format("spelling", DriveRefusal.spelledDifferently.encoded),
             Self.format("shared-fingerprint", notice.encoded),
             Self.format("early-revocation", unwrap(try world.item(path("f"))).encoded),
             Self.format("early-revocation", AnyCommand(early).encoded),
@@ -129,6 +134,7 @@ import Wire
         formats.append(Self.format("user-lock", DriveSamples.userLock.encoded))
         formats.append(Self.format("folder-mode", DriveSamples.folderMode.encoded))
         formats += try Self.extendedFormats()
+        formats += Self.refusals.map { Self.format("drive-refusal", $0.encoded) }
         formats += try RecordJobTests.extendedSamples().map { Self.format("job-fields", $0) }
         formats += try DerivedTests.extendedSamples().map { Self.format("derived", $0) }
         formats += HashStateTests.extendedSamples().map { Self.format("hash-state", $0) }
