@@ -130,7 +130,13 @@ extension DriveAccess {
                 guard error as? DriveRefusal == .nameTaken else { throw error }
             }
         }
-        return isComplete
+        guard isComplete else { return false }
+        // Versions that another user has moved here may be hidden even from this drive's managers.
+        var query = FileVersionsQuery(of: path, in: source.drive, for: subject)
+        query.includesHidden = true
+        let stored: [FileVersion] = try await self.all(query, deadline: self.stepDeadline)
+        let listed = Set<VersionID>(versions.map { $0.file.head.version })
+        return stored.allSatisfy { listed.contains($0.file.head.version) }
     }
 
     /// Finishes a move to another drive: revokes the source's shares, and moves it to the trash.

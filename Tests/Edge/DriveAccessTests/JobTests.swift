@@ -297,7 +297,7 @@ import Testing
         }
     }
 
-    @Test(arguments: ["crew", "share", "trash"])
+    @Test(arguments: ["crew", "share", "trash", "hidden"])
     func `a move's originals give way only if their copy has everything, in the user's team`(
         variant: String
     ) throws {
@@ -310,6 +310,13 @@ import Testing
                     201, "PUT content/ben/\(name)/x?parents=true", body: bytes(800))
                 if variant == "trash" {
                     try await ben.expect(200, "DELETE files/\(ben.create("ben/\(name)/old"))")
+                } else if variant == "hidden" {
+                    // Only ada can read the old version, so ben's move leaves it behind.
+                    if name == "a" { try await ben.grant("editor", on: "ben:1", to: "ada") }
+                    let old = try await ada.expect(201, "PUT content/ada/old", body: bytes(1))
+                    try await ada.expect(200, "PUT content/ada/old", body: bytes(2))
+                    try await ada.expect(
+                        200, "PATCH files/\(old.string("id"))", ["path": .text("ben/\(name)/old")])
                 }
                 let target = "\(variant == "share" ? "ada" : "crew")/\(name)"
                 try await ben.expect(
