@@ -16,8 +16,6 @@ import Primitives
 struct CopyJob: Sendable {
     /// The number of files that are copied concurrently.
     private static let maxConcurrency = 8
-    /// If a drive's trash has more pages than this, any folder is assumed to have some of it.
-    private static let maxTrashPages = 20
 
     private let record: JobRecord
     /// Bound to the job's credential.
@@ -31,7 +29,6 @@ struct CopyJob: Sendable {
         var created: ItemNumber?
         /// The item at which it has failed, if that is below its source.
         var failedName: ItemName?
-        var hasAllVersions = true
         var skipped = SkippedFiles()
     }
 
@@ -159,10 +156,9 @@ struct CopyJob: Sendable {
             }
             isCopied = true
             guard job.isMove else { return .success(copy) }
-            let isMoved = try await progress.hasAllVersions ? self.replacesSource(job) : false
             try await self.drives.deleteMoved(
                 job.source, unchangedSince: job.sourceChange, by: try await self.current(),
-                isMoved: isMoved)
+                isMoved: job.isMarked)
             return .success(copy)
         } catch {
             let (whole, name) = (self.record.job, progress.failedName ?? job.name)
@@ -179,33 +175,6 @@ struct CopyJob: Sendable {
             }
             return .failure(Failure(error: error, text: text))
         }
-    }
-
-    /// Returns whether a move's copy, which has all versions, makes the source redundant. It must
-    /// be in a drive of the user or their team, or a stolen device could move files to a stranger's
-    /// share, and then have them evicted. And a copy lacks what was deleted inside the source.
-    private func replacesSource(_ job: DriveJob) async throws -> Bool {
-        let drive = try await self.drive(job.source.drive)
-        let owner = try await self.drive(job.target.drive).open().bucket.owner
-        guard job.isMarked, drive.subject.recipients.contains(where: { $0.owner == owner }) else {
-            return false
-        }
-        guard try await drive.find(ItemPath(from: job.source.number)).item.isFolder else {
-            return true
-        }
-        var after: TrashPosition?
-        for _ in 0..<Self.maxTrashPages {
-            let page = try await drive.query(
-                TrashQuery(of: drive.name, for: drive.subject, after: after))
-            for deleted in page.items where !deleted.item.isMoved {
-                if deleted.folders.contains(where: { $0.number == job.source.number }) {
-                    return false
-                }
-            }
-            guard let next = page.next else { return true }
-            after = next
-        }
-        return false
     }
 
     /// Ends a job that has copied all but some files, and returns what to say to the user. The copy
@@ -248,7 +217,7 @@ struct CopyJob: Sendable {
         guard source.item.isFolder else {
             let copy = try await self.copy(job, source.item, to: place)
             progress.created = copy
-            progress.hasAllVersions = try await self.moveVersions(of: source.item, to: copy, job)
+            try await self.moveVersions(of: source.item, to: copy, job)
             try await self.report([source.item])
             return copy
         }
@@ -289,15 +258,15 @@ struct CopyJob: Sendable {
         _ entries: [DriveWalk.Entry], into folder: ItemNumber, _ job: DriveJob,
         _ progress: inout Progress
     ) async throws {
-        var results: [(place: Int, result: Result<Bool, any Error>)] = []
+        var results: [(place: Int, result: Result<Void, any Error>)] = []
         var failure: (place: Int, error: any Error)?
-        func take(_ ended: (Int, Result<Bool, any Error>)) {
+        func take(_ ended: (Int, Result<Void, any Error>)) {
             results.append(ended)
             guard case .failure(let error) = ended.1 else { return }
             if case .quarantined? = error as? Denial { return }
             failure = failure ?? (ended.0, error)
         }
-        await withTaskGroup(of: (Int, Result<Bool, any Error>).self) { group in
+        await withTaskGroup(of: (Int, Result<Void, any Error>).self) { group in
             for (place, entry) in entries.enumerated() where failure == nil {
                 if place >= Self.maxConcurrency, let result = await group.next() { take(result) }
                 group.addTask {
@@ -310,9 +279,7 @@ struct CopyJob: Sendable {
         var copied: [Item] = []
         for (place, result) in results {
             switch result {
-            case .success(let hasAllVersions):
-                copied.append(entries[place].item)
-                if !hasAllVersions { progress.hasAllVersions = false }
+            case .success: copied.append(entries[place].item)
             case .failure(let error):
                 guard case .quarantined(let verdict)? = error as? Denial else { continue }
                 try progress.skipped.add(entries[place], verdict)
@@ -324,28 +291,26 @@ struct CopyJob: Sendable {
         throw failure.error
     }
 
-    /// Copies an entry of a folder. Returns whether the copy has all of its versions.
+    /// Copies an entry of a folder.
     private func copy(
         _ entry: DriveWalk.Entry, into folder: ItemNumber, _ job: DriveJob
-    ) async -> Result<Bool, any Error> {
+    ) async -> Result<Void, any Error> {
         let names = entry.path.splitBytes(separator: "/").compactMap { ItemName(String($0)) }
         let place = ItemPath(from: folder, names)
         do {
             guard !entry.item.isFolder else {
                 _ = try await self.createFolder(job, like: entry.item, at: place)
-                return .success(true)
+                return .success(())
             }
             let copy = try await self.copy(job, entry.item, to: place, hasMoved: entry.hasMoved)
             return .success(try await self.moveVersions(of: entry.item, to: copy, job))
         } catch { return .failure(error) }
     }
 
-    /// Copies a file's old versions, if the job is a move. Returns whether the copy has all.
-    private func moveVersions(
-        of file: Item, to copy: ItemNumber, _ job: DriveJob
-    ) async throws -> Bool {
-        guard job.isMove else { return false }
-        return try await self.drives.copyVersions(
+    /// Copies a file's old versions, if the job is a move.
+    private func moveVersions(of file: Item, to copy: ItemNumber, _ job: DriveJob) async throws {
+        guard job.isMove else { return }
+        try await self.drives.copyVersions(
             of: DriveItem(file.number, in: job.source.drive),
             to: DriveItem(copy, in: job.target.drive), by: self.live, on: self.loop)
     }

@@ -86,12 +86,9 @@ extension DriveAccess {
     /// Copies the old versions that the user may read to a file's copy in another drive, newest
     /// first, until that drive's allowance is full. The source keeps all of them, and is alone in
     /// keeping those that virus scanning withholds.
-    ///
-    /// - Returns: Whether the copy has all versions.
-    @discardableResult
     func copyVersions(
         of source: DriveItem, to target: DriveItem, by mover: LiveSubject, on loop: any EventLoop
-    ) async throws -> Bool {
+    ) async throws {
         let path = ItemPath(from: source.number)
         var subject = try await mover.current(deadline: self.stepDeadline)
         // Each version comes with the users and teams that may read it, and the import records
@@ -99,7 +96,6 @@ extension DriveAccess {
         let versions = try await self.all(
             FileVersionsQuery(of: path, in: source.drive, for: subject, includesReaders: true),
             deadline: self.stepDeadline)
-        var isComplete = versions.count < CatalogLimits.listPage
         for (rank, version) in versions.enumerated() {
             // A long history takes time. A mover who is disabled or leaves a team meanwhile must
             // not go on reading with the old memberships.
@@ -116,7 +112,6 @@ extension DriveAccess {
                 // The version has expired since it was listed.
                 continue
             } catch Denial.quarantined {
-                isComplete = false
                 continue
             }
             guard let object = found.object else { continue }
@@ -125,18 +120,11 @@ extension DriveAccess {
             } catch {
                 // An import evicts nothing from the target. The older versions stay with the
                 // source.
-                if error as? DriveRefusal == .trashFull { return false }
+                if error as? DriveRefusal == .trashFull { return }
                 // An edge that failed during this move has already copied it.
                 guard error as? DriveRefusal == .nameTaken else { throw error }
             }
         }
-        guard isComplete else { return false }
-        // Versions that another user has moved here may be hidden even from this drive's managers.
-        var query = FileVersionsQuery(of: path, in: source.drive, for: subject)
-        query.includesHidden = true
-        let stored: [FileVersion] = try await self.all(query, deadline: self.stepDeadline)
-        let listed = Set<VersionID>(versions.map { $0.file.head.version })
-        return stored.allSatisfy { listed.contains($0.file.head.version) }
     }
 
     /// Finishes a move to another drive: revokes the source's shares, and moves it to the trash.

@@ -297,34 +297,21 @@ import Testing
         }
     }
 
-    @Test(arguments: ["crew", "share", "trash", "hidden"])
-    func `a move's originals give way only if their copy has everything, in the user's team`(
-        variant: String
-    ) throws {
+    @Test func `moving files to a team blocks no write, and evicts no original`() throws {
         try APIClient.run { ada, ben in
             try await ada.createTeam((ben, "editor"))
-            try await ada.grant("editor", on: "ada:1", to: "ben")
             try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
+            var originals: [String] = []
             for name in ["a", "b"] {
                 let file = try await ben.expect(
                     201, "PUT content/ben/\(name)/x?parents=true", body: bytes(800))
-                if variant == "trash" {
-                    try await ben.expect(200, "DELETE files/\(ben.create("ben/\(name)/old"))")
-                } else if variant == "hidden" {
-                    // Only ada can read the old version, so ben's move leaves it behind.
-                    if name == "a" { try await ben.grant("editor", on: "ben:1", to: "ada") }
-                    let old = try await ada.expect(201, "PUT content/ada/old", body: bytes(1))
-                    try await ada.expect(200, "PUT content/ada/old", body: bytes(2))
-                    try await ada.expect(
-                        200, "PATCH files/\(old.string("id"))", ["path": .text("ben/\(name)/old")])
-                }
-                let target = "\(variant == "share" ? "ada" : "crew")/\(name)"
+                originals.append(file.string("parent_id"))
                 try await ben.expect(
-                    200, "PATCH files/\(file.string("parent_id"))", ["path": .text(target)])
+                    200, "PATCH files/\(file.string("parent_id"))", ["path": .text("crew/\(name)")])
             }
-            try await ben.expect(201, "PUT content/ben/new", body: bytes(300))
-            try await ben.expect(
-                variant == "crew" ? 200 : 507, "PUT content/ben/new", body: bytes(200))
+            try await ben.expect(201, "PUT content/ben/new", body: bytes(100))
+            try await ben.expect(200, "PUT content/ben/new", body: bytes(50))
+            try await ben.expect(200, "POST trash/\(originals[0])/restore")
         }
     }
 

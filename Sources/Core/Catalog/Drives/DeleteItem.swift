@@ -14,9 +14,7 @@ import Wire
     /// The kind of item that the client expects. Any other kind is refused as `changed`.
     public private(set) var expected: ExpectedItem = .anything
     public private(set) var precondition: ItemPrecondition = .none
-    /// Whether the item was moved, with all of its history, to a drive of the user or their team.
-    /// It then stays in the trash only while nothing else needs the space. This counts only for the
-    /// drive's managers: to them, an editor's move is a deletion.
+    /// Whether it is the original of a move to another drive. See `HistoryAllowance`.
     public private(set) var isMoved = false
 
     public func apply(to tree: DriveTree) throws -> DriveOutcome {
@@ -34,9 +32,8 @@ import Wire
             top = folder
             folders.removeLast()
         }
-        let deleted = try tree.delete(
-            top, in: folders, by: self.subject.user,
-            isMoved: self.isMoved && self.subject.manages(tree.owner))
+        if self.isMoved { tree.allowance.noteMove(of: top) }
+        let deleted = try tree.delete(top, in: folders, by: self.subject.user)
         if tree.atomicSave.isRedundantBackup(top) { tree.markPurged(deleted) }
         return try tree.report(deleted, in: folders, for: self.subject, as: .deleted)
     }
@@ -88,14 +85,11 @@ extension DriveView {
 extension DriveTree {
     /// Moves an item to the trash.
     @discardableResult
-    func delete(
-        _ item: Item, in folders: [Item], by user: UserName, isMoved: Bool = false
-    ) throws(StoreError) -> Item {
+    func delete(_ item: Item, in folders: [Item], by user: UserName) throws(StoreError) -> Item {
         try self.detach(item, of: folders)
         try self.watch.noteDeletion(of: item, in: folders)
         var deleted = item
         deleted.state = .deleted(at: self.entry.now, by: user)
-        deleted.isMoved = isMoved
         deleted.retentionDays = try self.retain(item)
         deleted.placedChange = self.entry.version
         deleted.recordChange(self.entry.version)

@@ -78,9 +78,7 @@ extension Item {
         case .deleted(let time, _):
             [
                 Tables.trash[drive, time, self.number],
-                Tables.history[
-                    drive, self.isMoved ? HistoryAllowance.timeOfMoves : time,
-                    Tables.items[drive, self.location].name],
+                Tables.history[drive, time, Tables.items[drive, self.location].name],
             ]
         case .purged: []
         }

@@ -422,7 +422,9 @@ public final class DriveTree {
         let fits =
             try place.item == nil
             ? self.allowance.admitsNewItem(of: size - min(size, reserved), beside: root)
-            : self.allowance.admits(charge, items: place.item?.weight ?? 0)
+            : self.allowance.admits(
+                charge, items: place.item?.weight ?? 0,
+                growth: size - min(size, replaced.adding(Int64(clamping: reserved))))
         guard fits else { throw DriveRefusal.trashFull }
     }
 

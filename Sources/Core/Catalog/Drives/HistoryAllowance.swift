@@ -5,9 +5,12 @@ import Wire
 /// Keeps a drive's history (trash and old versions) within its allowance, which equals the quota,
 /// both in bytes and in items.
 ///
-/// The originals of moves (`DeleteItem.isMoved`) are evicted first, and then short-lived versions,
-/// oldest first. Trash and all other versions follow, but only after `minRetention`, so that a
-/// flood of saves can't push out a good copy.
+/// Short-lived versions are evicted first, oldest first. Trash and all other versions follow, but
+/// only after `minRetention`, so that a flood of saves can't push out a good copy.
+///
+/// The originals of moves to another drive are protected like all trash, or a stolen device could
+/// move files away and push them out. But the user has deleted nothing, so meanwhile they take up
+/// the quota that they have freed instead of the allowance, as long as no file needs it.
 ///
 /// A version is charged only for what the next newer one doesn't share with it.
 struct HistoryAllowance {
@@ -19,8 +22,13 @@ struct HistoryAllowance {
     /// Later entries do the rest.
     static let maxRowsPerEntry = 2_048
 
-    /// The time under which the history index lists the originals of moves, ahead of all else.
-    static let timeOfMoves = Timestamp(milliseconds: 0)
+    /// What recent moves to other drives have put into the trash. It may be too high, since
+    /// restoring and purging don't lower it, but it only ever lends quota that is free.
+    @Wire struct Moves: WireMessage, Equatable {
+        let bytes: UInt64
+        let items: UInt64
+        let last: Timestamp
+    }
 
     let tree: DriveTree
 
@@ -33,6 +41,21 @@ struct HistoryAllowance {
         let span = until.map { Lifespan(until: $0, for: ExtendAllowance.duration) }
         let isExtended = span.map { !self.tree.entry.clock.hasEnded($0) } ?? false
         return isExtended ? (bytes.adding(Int64(clamping: bytes)), 2 * items) : (bytes, items)
+    }
+
+    private var recentMoves: Moves? {
+        guard let moves = self.tree.drive.derived.moves else { return nil }
+        return self.tree.entry.clock.age(of: moves.last) < Self.minRetention ? moves : nil
+    }
+
+    /// Counts an item that a move to another drive is about to delete.
+    func noteMove(of item: Item) {
+        guard self.limit != nil else { return }
+        let before = self.recentMoves
+        self.tree.drive.derived.moves = Moves(
+            bytes: min(before?.bytes ?? 0, self.tree.drive.trashBytes) + item.bytes,
+            items: min(before?.items ?? 0, self.tree.drive.historyItems) + item.weight,
+            last: self.tree.entry.now)
     }
 
     /// Returns what a version of `sizeBytes` is charged. Even one that shares all its chunks costs
@@ -57,11 +80,12 @@ struct HistoryAllowance {
     ///
     /// If one entry's budget doesn't suffice to find out, the bytes are accepted provisionally, up
     /// to twice the allowance.
-    func admits(_ bytes: UInt64, items: UInt64 = 0) throws(StoreError) -> Bool {
+    ///
+    /// - Parameter growth: The bytes of free quota that the same change takes.
+    func admits(_ bytes: UInt64, items: UInt64 = 0, growth: UInt64 = 0) throws(StoreError) -> Bool {
         let used = self.tree.drive.historyBytes
-        guard let limit = self.limit, let plan = try self.plan(adding: bytes, items) else {
-            return true
-        }
+        guard let limit = self.limit, let plan = try self.plan(adding: bytes, items, growth: growth)
+        else { return true }
         // After the quota is lowered, a single file may exceed it. It can still be replaced.
         if plan.missingBytes == 0 || plan.freedBytes >= used, plan.missingItems == 0 { return true }
         return plan.rowsLeft <= 0 && used / 2 <= limit.bytes
@@ -81,7 +105,7 @@ struct HistoryAllowance {
         if excessBytes <= free - min(free, bytes), excessItems < drive.freeItems(beside: root) {
             return true
         }
-        return try self.admits(0)
+        return try self.admits(0, growth: bytes)
     }
 
     /// Evicts unprotected history until another `bytes` fit into the allowance.
@@ -169,30 +193,24 @@ struct HistoryAllowance {
     }
 
     /// Chooses what to evict. Returns `nil` if `bytes` already fit.
-    private func plan(adding bytes: UInt64, _ items: UInt64) throws(StoreError) -> Plan? {
-        let needed = self.tree.drive.historyBytes.adding(Int64(clamping: bytes))
-        let weight = self.tree.drive.historyItems.adding(Int64(clamping: items))
+    private func plan(
+        adding bytes: UInt64, _ items: UInt64, growth: UInt64 = 0
+    ) throws(StoreError) -> Plan? {
+        let drive = self.tree.drive
+        var needed = drive.historyBytes.adding(Int64(clamping: bytes))
+        var weight = drive.historyItems.adding(Int64(clamping: items))
+        if let moves = self.recentMoves, let root = try self.tree.view.item(.root) {
+            let free = drive.freeBytes(beside: root) ?? 0
+            needed -= min(moves.bytes, drive.trashBytes, free - min(free, growth))
+            weight -= min(moves.items, drive.historyItems, drive.freeItems(beside: root))
+        }
         guard let limit, needed > limit.bytes || weight > limit.items else { return nil }
         var plan = Plan(
             missingBytes: needed - min(needed, limit.bytes),
             missingItems: weight - min(weight, limit.items), rowsLeft: self.tree.evictionRowsLeft)
-        try self.addMovedItems(to: &plan)
         try self.addShortLivedVersions(to: &plan)
         try self.addUnprotectedRows(to: &plan)
         return plan
-    }
-
-    private func addMovedItems(to plan: inout Plan) throws(StoreError) {
-        let view = self.tree.entry.view
-        let cursor = view.scan(Tables.history.prefix(self.tree.name, Self.timeOfMoves))
-        while plan.isOpen, let (_, _, row) = try cursor.next()?.fields() {
-            self.chargeLookup(to: &plan)
-            // The sums of deleted folders are read from their rows, so flush the cache.
-            self.tree.writeFolders()
-            if let key = row.key(in: Tables.items), let item = try view.get(key), item.isMoved {
-                plan.add(item)
-            }
-        }
     }
 
     private func addShortLivedVersions(to plan: inout Plan) throws(StoreError) {
@@ -221,14 +239,11 @@ struct HistoryAllowance {
         let cursor = view.scan(Tables.history.prefix(self.tree.name))
         while plan.isOpen, let (_, since, row) = try cursor.next()?.fields() {
             self.chargeLookup(to: &plan)
-            guard
-                since == Self.timeOfMoves
-                    || self.tree.entry.clock.age(of: since) >= Self.minRetention
-            else { return }
+            guard self.tree.entry.clock.age(of: since) >= Self.minRetention else { return }
             if let key = row.key(in: Tables.fileVersions), let version = try view.get(key) {
                 if !version.isShortLived { plan.add(version, at: key) }
             } else if let key = row.key(in: Tables.items), let item = try view.get(key) {
-                if !item.isMoved { plan.add(item) }
+                plan.add(item)
             }
         }
     }

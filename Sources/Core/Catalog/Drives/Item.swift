@@ -44,8 +44,6 @@ import Wire
     var isLeaving: Bool = false
     /// The job that created the item, unless somebody else has changed the item itself since.
     public internal(set) var job: JobMark?
-    /// Whether it was last deleted as the original of a move. See `DeleteItem.isMoved`.
-    public internal(set) var isMoved: Bool = false
 
     /// The data specific to a folder or a file.
     @Wire public enum Content: WireMessage, Equatable {

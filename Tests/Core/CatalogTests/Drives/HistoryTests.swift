@@ -97,22 +97,32 @@ extension DriveWorld {
         try expectEqual(world.send(world.put(path("d"), size: 1)), .driveRefused(.trashFull))
     }
 
-    @Test(arguments: [true, false])
-    func `the originals of a manager's moves are evicted before any history`(isManager: Bool) throws
-    {
-        let (world, bob) = (try DriveWorld(quotaBytes: 10), user("bob"))
-        try world.change(SetGrant(.editor, to: bob, on: path(""), in: world.drive, by: ada))
+    @Test func `the originals of moves stay in the trash, and use the quota that is free`() throws {
+        let world = try DriveWorld(quotaBytes: 10)
         try world.save("note", 1, 1)
         for name in ["a", "b/c"] {
             try world.save(name, 8)
             let top = path(String(name.prefix(1)))
-            try world.change(
-                DeleteItem(top, in: world.drive, by: isManager ? ada : bob, isMoved: true))
+            try world.change(DeleteItem(top, in: world.drive, by: ada, isMoved: true))
         }
-        try expectEqual(world.trash()?.sorted(), isManager ? ["b"] : ["a", "b"])
-        try expectEqual(world.versions("note"), isManager ? [1] : [])
-        let outcome = try world.send(world.put(path("note")))
-        #expect((outcome == .driveRefused(.trashFull)) == !isManager)
+        try world.save("note", 1)
+        try expectEqual(world.trash()?.sorted(), ["a", "b"])
+        try expectEqual(world.versions("note"), [1, 1])
+        try expectEqual(world.send(world.put(path("new"), size: 8)), .driveRefused(.trashFull))
+    }
+
+    @Test func `an editor's move revokes no grant`() throws {
+        let (world, bob) = (try DriveWorld(), user("bob"))
+        try world.save("s/inner", 1)
+        try world.change(SetGrant(.editor, to: bob, on: path("s"), in: world.drive, by: ada))
+        try world.change(
+            SetGrant(.manager, to: user("carl"), on: path("s/inner"), in: world.drive, by: ada))
+        let item = unwrap(try world.item(path("s/inner")))
+        let revoke = RevokeNestedShareLinks(
+            below: DriveItem(item.number, in: world.drive), by: bob, beforeDeleting: item.change)
+        try expectEqual(world.send(revoke), .nestedLinksRevoked(next: []))
+        let left = try world.query(GrantsQuery(on: nil, in: world.drive, for: ada)).found?.items
+        expectEqual(left?.count, 2)
     }
 
     @Test func `a move revokes the grants below its source page by page, and no others`() throws {

@@ -36,7 +36,7 @@ extension DriveSamples {
         let marked = try world.change(Self.create("f", in: world, by: Subject(ada, job: 5))).item
         let delete = DeleteItem(path("f"), in: world.drive, by: ada, isMoved: true)
         return [
-            stopped.encoded, marked.encoded, try world.change(delete).item.encoded,
+            stopped.encoded, marked.encoded,
             AnyCommand(delete).encoded, AnyQuery(JobsQuery(of: ada, id: 5)).encoded,
             AnyCommand(RevokeUserSession(UsersTests.token(1), of: ada, endsJobs: true)).encoded,
         ]

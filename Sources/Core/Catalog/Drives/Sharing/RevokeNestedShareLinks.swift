@@ -4,7 +4,8 @@ import Wire
 
 /// Revokes one page of the links and grants on the source of a move to another drive, and on its
 /// descendants, so that restoring the source from the trash doesn't revive them. All that is said
-/// of links below holds for grants too.
+/// of links below holds for grants too, if the user manages the source. An editor may not revoke
+/// grants, so for them the move is a deletion.
 ///
 /// Only the user who deleted the item may do this, or with `beforeDeleting`, one who may delete it.
 ///
@@ -69,6 +70,9 @@ import Wire
         below top: Item, from start: ItemNumber, _ tree: DriveTree
     ) throws(StoreError) -> Outcome {
         let (entry, drive) = (tree.entry, self.drive)
+        guard let above = try tree.view.folders(above: top),
+            try tree.view.rights(of: self.subject, to: above + [top])?.role == .manager
+        else { return .nestedLinksRevoked(next: []) }
         let lastRow = entry.meter.remainingRows - Self.maxRowsPerGrantPage
         let range =
             top.isFolder ? Tables.grants.prefix(drive) : Tables.grants.prefix(drive, top.number)

@@ -17,6 +17,7 @@ import Wire
     var editingBytes: UInt64 = 0
     /// The changes that `SaveText` may make before it is charged like other commands.
     var saves = RowBudget()
+    var moves: HistoryAllowance.Moves?
 
     mutating func charge(editing bytes: Int64) {
         self.editingBytes = self.editingBytes.adding(bytes)
