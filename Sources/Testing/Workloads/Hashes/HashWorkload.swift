@@ -309,7 +309,7 @@ final class HashWorkload: SimulatedWorkload, @unchecked Sendable {
 
     /// Tells the `ContentModel` of a write. Only the first folder is shared.
     private func put(_ content: Pieces, in folder: Folder) {
-        let drive = String(folder.path.prefix { $0 != "/" })
+        let drive = String(folder.path.splitBytes(separator: "/")[0])
         let isShared = folder.id == self.folders[0].id
         let hashed = HashedContent(
             hash: Hex.encode(self.alphabet.contentHash(of: content)),

@@ -1,4 +1,3 @@
-import APITesting
 import Formats
 import HTTPSyntax
 import Primitives
