@@ -147,6 +147,9 @@ def test_shared_copies_lose_their_location_and_are_deleted_with_their_photos(use
     ada.press("Share")
     ada.field("Folder name").fill("Best")
     ada.expect_accessible()
+    # This copy is stored, but reported as failed.
+    ada.allow.append("status of 500")
+    ada.page.route("**/content/*/web.webp?*", lambda route: (route.fetch(), route.fulfill(status=500)))
     ada.press("Create link")
     expect(ada.page.locator(".photo-pairs li")).to_have_text(["other.mkv"], timeout=30_000)
     ada.press("Leave out")

@@ -224,9 +224,9 @@ class Editor {
         const cause = `“${this.#name}” was changed elsewhere, and the unsaved text couldn’t be merged.`;
         if (name !== null) return toast(`${cause} It is in “${name}”.`, {kind: "warning"});
         const risk = refusal === "wider-audience" ? " A copy in this folder could show others text that was removed." : "";
-        const choice = await ask("Keep your text?", cause + risk, {text: "Discard", outcome: "discard"},
+        const choice = await showConfirmDialog("Keep your text?", element("p", {}, cause + risk), [{text: "Discard", outcome: "discard"},
             ...this.#session.file ? [{text: "Save to my files", outcome: "save"}] : [],
-            {text: "Download", outcome: "download", kind: "primary"});
+            {text: "Download", outcome: "download", kind: "primary"}]);
         if (choice === "download") downloadText(text, this.#name);
         try {
             if (choice === "save") toast(`Saved as “${await savePrivately()}”`);

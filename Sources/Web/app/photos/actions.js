@@ -196,20 +196,21 @@ export async function copyForSharing(photos, actions) {
     });
     if (!chosen) return null;
     const {folder, values} = chosen;
-    const [originals, names, left] = [{}, new Set(), /** @type {Item[]} */ ([])];
+    const [originals, left] = [new Map(), /** @type {Item[]} */ ([])];
     /** @param {Item[]} files */
     const copyAll = (files, copy) => actions.each(files, "Copying", async file => {
-        const name = names.has(foldName(file.name)) ? uniqueName(file.name, names) : file.name;
-        names.add(foldName(name));
-        const created = await copy(file, folder, name);
-        if (created) return void (originals[created.id] = file.id);
-        names.delete(foldName(name));
+        const name = originals.has(foldName(file.name)) ? uniqueName(file.name, new Set(originals.keys())) : file.name;
+        originals.set(foldName(name), file.id);
+        if (await copy(file, folder, name)) return;
+        originals.delete(foldName(name));
         left.push(file);
     });
     await copyAll(filesOf(photos), values.location ? copyWithLocation : copyWithoutLocation);
     if (left.length > 0 && await confirmLocations(left)) await copyAll(left, copyWithLocation);
-    if (Object.keys(originals).length === 0) return drive.remove(folder).then(() => null);
-    await recordOriginals(drive.parentOf(folder), originals);
+    // A copy whose response was lost exists too, and must not outlive its photo.
+    const copies = await drive.childrenOf(folder);
+    if (copies.length === 0) return drive.remove(folder).then(() => null);
+    await recordOriginals(drive.parentOf(folder), Object.fromEntries(copies.map(({id, name}) => [id, originals.get(foldName(name))])));
     await createLink(folder, {role: "viewer", password: values.password});
     return folder;
 }
@@ -217,8 +218,8 @@ export async function copyForSharing(photos, actions) {
 /** @param {Item[]} files those whose location can't be removed */
 function confirmLocations(files) {
     const [names, more] = [files.slice(0, maxListedFiles), files.length - maxListedFiles];
-    return showConfirmDialog(`Include ${format.count(files.length, "file")} with a possible location?`, [
-        element("p", {}, "These files may show where they were taken, and that can’t be removed from them:"),
+    return showConfirmDialog(`Also share ${format.count(files.length, "file")}?`, [
+        element("p", {}, "The location can’t be removed from the following, which may show where you were:"),
         element("ul", {class: "plain-list photo-pairs"}, names.map(({name}) => element("li", {}, name))),
         more > 0 && element("p", {class: "hint"}, `And ${format.number(more)} more.`),
     ], [{text: "Include", outcome: true}, {text: "Leave out", outcome: false, kind: "primary"}]);

@@ -19,26 +19,26 @@ const maxAttempts = 5;
 /** @param {Item} file @param {Item} folder @param {string} name */
 export async function copyWithLocation(file, folder, name) {
     const response = await drive.copy(file, folder, {name});
-    return /** @type {Item} */ (response.total_items === undefined ? response : await waitForJob(response));
+    if (response.total_items !== undefined) await waitForJob(response);
+    return true;
 }
 
 /**
- * Returns the copy, or null if the location can't be removed.
+ * Returns false, and copies nothing, if the location can't be removed.
  *
  * @param {Item} file
  * @param {Item} folder
  * @param {string} name
- * @returns {Promise<Item | null>}
  */
 export async function copyWithoutLocation(file, folder, name) {
     const blob = mayStripLocation(name) && await stripLocation(await readContent(contentURL(file.id), response => response.blob()));
-    if (!blob) return null;
+    if (!blob) return false;
     const copy = new File([blob], name, {type: file.mime_type, lastModified: Date.parse(file.modified_at ?? "") || Date.now()});
     const path = `${folder.id}/${name}`;
     const options = {path, isNew: false, attempts: 1, signal: new AbortController().signal, onStart() {}, onProgress() {}};
-    if (copy.size <= multipartThresholdBytes) return sendFile(copy, path, options);
-    await sendParts(copy, (await openUpload(copy, path, false)).id, {...options, semaphore: new Semaphore(2)});
-    return drive.find(path);
+    if (copy.size <= multipartThresholdBytes) await sendFile(copy, path, options);
+    else await sendParts(copy, (await openUpload(copy, path, false)).id, {...options, semaphore: new Semaphore(2)});
+    return true;
 }
 
 /** @param {{id: string}} folder */
