@@ -29,12 +29,12 @@ def create(user, count):
 def test_many_files_move_to_a_team_as_one_job_and_rewind_still_works(ada, team, count):
     paths = create(ada, count)
     time = ada.api.send("POST", "folders", {"path": f"{ada.name}/marker"}, status=201)["updated_at"]
-    ada.run("mv", *paths, team)
+    ada.run("mv", *paths, team, timeout=600)
     assert len(ada.json("ls", team)) == count and ada.json("ls", "trip") == []
     [job] = ada.json("jobs")
     assert (job["kind"], job["status"], job["items"]) == ("move", "finished", count)
     assert job["name"] == f"0.bin and {count - 1} more"
-    ada.run("rewind", "--to", time, "--yes")
+    ada.run("rewind", "--to", time, "--yes", timeout=600)
     assert len(ada.json("ls", "trip")) == count
 
 

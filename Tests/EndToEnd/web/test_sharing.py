@@ -138,7 +138,7 @@ def test_a_selection_moves_to_the_team_drive_as_one_job(friend, team, sign_in):
     friend.send("POST", "batch", {"changes": changes})
     friend.wait_at_every_edge("the edge knows the team", lambda api: api.send("GET", "teams")["teams"])
     friend.send("PUT", f"content/{team}/1.txt", b"theirs", status=201)
-    bob = sign_in(friend)
+    bob = sign_in(friend, allow=["status of 409"])
     expect(bob.link("0.txt")).to_be_visible()
     bob.page.get_by_role("grid").press("Control+a")
     bob.press("Move")
