@@ -7,6 +7,7 @@ import concurrent.futures
 import contextlib
 import copy
 import datetime
+import http.client
 import json
 import os
 import pathlib
@@ -123,7 +124,10 @@ class Lists:
     def flood(self, method, target, body=None, user=None, **headers):
         """Sends a request from many clients at once, and returns a successful answer."""
         def send(client, _):
-            answer = client.send(method, target, body, status=None, **headers)
+            try:
+                answer = client.send(method, target, body, status=None, **headers)
+            except http.client.IncompleteRead:  # A streamed list that gets no memory for a later page is cut off.
+                return 429, b""
             return client.status, answer
 
         answers = dict(each(user or self.user, range(AT_ONCE), send))
