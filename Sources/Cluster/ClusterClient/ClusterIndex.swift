@@ -56,7 +56,7 @@ package struct ClusterIndex: Sendable {
         return try await !self.someBuckets(in: [.buckets, .policies], of: name).isEmpty
     }
 
-    /// Returns some of the buckets whose policies grant access to a name that is no owner's any more.
+    /// Returns some of the buckets whose policies grant access to a former owner's name.
     package func bucketsGranting(formerOwner name: OwnerID) async throws(ClusterError) -> [Bucket] {
         let granting = try await self.someBuckets(in: [.policies], of: name)
         guard !granting.isEmpty, try await self.accessKeys(of: [name], isOneEnough: true).isEmpty

@@ -147,8 +147,8 @@ extension UserDrives {
         return page
     }
 
-    /// Returns up to `limit` grants and as many links of each drive. Grants come with their paths, so
-    /// the result is cut after a drive whose grants have filled a page.
+    /// Returns up to `limit` grants and as many links of each drive. Grants come with their paths,
+    /// so the result is cut after a drive whose grants have filled a page.
     private func read(
         _ sources: [Source], after cursor: ItemShare.Cursor?, limit: Int,
         where isWanted: (ItemShare.Access) -> Bool

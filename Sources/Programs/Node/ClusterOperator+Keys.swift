@@ -69,8 +69,8 @@ extension ClusterOperator {
     /// retrieved again.
     ///
     /// - Parameter adopts: Whether the key may get what policies grant to a former owner's name.
-    /// - Throws: `OperatorError.refused` if the owner is a deleted user, the ID is taken, or the key
-    ///   would get such grants.
+    /// - Throws: `OperatorError.refused` if the owner is a deleted user, the ID is taken, or the
+    ///   key would get such grants.
     package func createAccessKey(
         for owner: OwnerID, id chosen: AccessKeyID? = nil, scope: KeyScope? = nil,
         adopts: Bool = false

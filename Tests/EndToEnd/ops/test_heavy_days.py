@@ -45,9 +45,9 @@ def sign_in(server, name, typos=0):
     return Remote(server, session["token"], name, PASSWORD)
 
 
-def add_people(server, admin, count):
+def add_users(server, admin, count):
     """Each of them mistypes their password three times, at the same address."""
-    names = [f"person{number}" for number in range(count)]
+    names = [f"member{number}" for number in range(count)]
     for name in names:
         admin.send("POST", "users", {"username": name, "password": PASSWORD, "quota_bytes": QUOTA_BYTES}, status=201)
     return at_once(lambda name: sign_in(server, name, typos=3), names)
@@ -60,7 +60,7 @@ def change_all(user, changes):
 
 
 def test_a_family_sorts_its_photos_and_collects_those_of_a_wedding(server):
-    parent, child = add_people(server, server.add_user("--administrator"), 2)
+    parent, child = add_users(server, server.add_user("--administrator"), 2)
     for _ in range(20):
         sign_in(server, parent.name)
     photos = [f"{number // 500}/IMG_{number}.raw" for number in range(10_000)]
@@ -89,42 +89,42 @@ def test_a_family_sorts_its_photos_and_collects_those_of_a_wedding(server):
 
 def test_a_firm_works_in_one_team_drive_from_one_address(server, tmp_path):
     admin = server.add_user("--administrator")
-    people = add_people(server, admin, 150)
+    users = add_users(server, admin, 150)
     admin.send("POST", "teams", {"name": "firm", "quota_bytes": 10 * QUOTA_BYTES}, status=201)
-    for person in people:
-        admin.send("PUT", f"teams/firm/members/{person.name}", {"role": "editor"}, status=204)
-    wait_for("the last member has access", lambda: "firm" in str(people[-1].send("GET", "drives")))
+    for user in users:
+        admin.send("PUT", f"teams/firm/members/{user.name}", {"role": "editor"}, status=204)
+    wait_for("the last member has access", lambda: "firm" in str(users[-1].send("GET", "drives")))
 
-    def work(person):
+    def work(user):
         """Keeps ten documents open, saves another often, and has five uploads under way."""
-        folder = f"firm/{person.name}"
-        person.put_files(folder, {f"{number}.docx": b"text" for number in range(11)})
+        folder = f"firm/{user.name}"
+        user.put_files(folder, {f"{number}.docx": b"text" for number in range(11)})
         for number in range(10):
-            lock(person, f"{folder}/{number}.docx")
+            lock(user, f"{folder}/{number}.docx")
         for number in range(20):
-            person.send("PUT", f"content/{folder}/10.docx", f"save {number}".encode())
+            user.send("PUT", f"content/{folder}/10.docx", f"save {number}".encode())
         for number in range(5):
-            person.send("POST", "uploads", {"path": f"{folder}/{number}.mp4", "size": 9 << 20}, status=201)
+            user.send("POST", "uploads", {"path": f"{folder}/{number}.mp4", "size": 9 << 20}, status=201)
 
-    at_once(work, people)
+    at_once(work, users)
 
-    # Each has eight tabs and devices, which all wait for news.
+    # Each has eight tabs and devices, which all wait for updates.
     with contextlib.ExitStack() as stack:
         polls = []
-        for person in people:
-            state = person.send("GET", "notifications?wait=0")["state"]
+        for user in users:
+            state = user.send("GET", "notifications?wait=0")["state"]
             for _ in range(8):
-                poll = stack.enter_context(contextlib.closing(http.client.HTTPConnection(person.edge, timeout=120)))
+                poll = stack.enter_context(contextlib.closing(http.client.HTTPConnection(user.edge, timeout=120)))
                 poll.request("GET", f"/v1/notifications?since={state}&wait=30",
-                             headers={"Authorization": f"Bearer {person.token}", "X-Forwarded-For": person.address})
+                             headers={"Authorization": f"Bearer {user.token}", "X-Forwarded-For": user.address})
                 polls.append(poll)
         assert {poll.getresponse().status for poll in polls} == {200}
 
     # One of them shares a handbook with each colleague, and mails a price list to the customers.
-    sender = people[0]
+    sender = users[0]
     file = sender.send("PUT", f"content/{sender.name}/Prices.txt", b"prices", status=201)
-    for person in people[1:]:
-        sender.send("POST", f"files/{file['id']}/grants", {"username": person.name, "role": "viewer"}, status=201)
+    for user in users[1:]:
+        sender.send("POST", f"files/{file['id']}/grants", {"username": user.name, "role": "viewer"}, status=201)
     link = sender.send("POST", f"files/{file['id']}/links", {}, status=201)
     with MailServer(tmp_path / "mail") as mail:
         mail.serve(server)

@@ -75,12 +75,13 @@ extension DriveRefusal: CustomStringConvertible {
         case .quotaExceeded:
             "This drive is out of space. Delete some files, or ask an administrator for more space"
         case .tooManyFiles:
-            "A quota allows one file or folder for every \(ItemWeight.bytesPerItem >> 10) KiB, and a "
-                + "link can add a tenth of them. Delete some, or ask an administrator for more space"
+            "A quota allows one file or folder for every \(ItemWeight.bytesPerItem >> 10) KiB, "
+                + "and a link can add a tenth of them. Delete some, or ask an administrator for "
+                + "more space"
         case .changeQuotaExceeded:
-            "This drive has had more changes than its quota allows: \(ItemQuota.changesPerItem) for "
-                + "every \(ItemWeight.bytesPerItem >> 10) KiB in 90 days. Try again tomorrow, or ask "
-                + "an administrator for more space"
+            "This drive has had more changes than its quota allows: \(ItemQuota.changesPerItem) "
+                + "for every \(ItemWeight.bytesPerItem >> 10) KiB in 90 days. Try again tomorrow, "
+                + "or ask an administrator for more space"
         case .isRoot: "You can't move or delete the drive itself"
         case .notDeleted: "Only items in the trash can be permanently deleted"
         case .noSuchUpload: "This upload has expired or was canceled. Upload the file again"
@@ -124,7 +125,7 @@ extension DriveRefusal: CustomStringConvertible {
     }
 
     private static func perUser(_ things: String) -> String {
-        "A drive's owner can have \(CatalogLimits.claimsPerOwner) \(things) in it, and another user "
-            + "up to \(CatalogLimits.claimsPerUser), or fewer while many have some"
+        "A drive's owner can have \(CatalogLimits.claimsPerOwner) \(things) in it, and another "
+            + "user up to \(CatalogLimits.claimsPerUser), or fewer while many have some"
     }
 }

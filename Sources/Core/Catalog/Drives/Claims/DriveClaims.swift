@@ -52,8 +52,8 @@ struct DriveClaims {
     ///
     /// `FileUpload.Plan.divisions` is an upload's path in `FairnessTree`.
     ///
-    /// - Throws: `.tooManyUploads` unless that division has at least two more than the sender's own,
-    ///   or the sender's has none and the upload has less than a part.
+    /// - Throws: `.tooManyUploads` unless that division has at least two more than the sender's
+    ///   own, or the sender's has none and the upload has less than a part.
     private func evictUpload(
         of user: UserName, startingWith link: [UInt8], for sender: [UInt64]
     ) throws {

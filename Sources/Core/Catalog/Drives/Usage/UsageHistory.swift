@@ -85,8 +85,8 @@ import Wire
 
     /// Handles a row that log time has left in the future.
     ///
-    /// Either the clock was ahead, or it is behind now and has undone real downtime. So a row of the
-    /// next weeks is kept, and reports skip it until its day. A later one is a wrong clock's.
+    /// Either the clock was ahead, or it is behind now and has undone real downtime. So a row of
+    /// the next weeks is kept, and reports skip it until its day. A later one is a wrong clock's.
     static func restamp(_ day: Self, at key: RowKey<Self>, in entry: OpenEntry) throws(StoreError) {
         let isKept =
             try entry.view.clusterVersion() >= .release04
