@@ -51,12 +51,17 @@ package struct DriveJobs: Sendable {
         let folder = try await self.drives.drive(target.drive, for: self.subject)
             .find(ItemPath(from: target.number)).located
         var (first, items, bytes) = (Item?.none, UInt64(0), UInt64(0))
+        // Of two items with one name, the second would take the first's copy for its own.
+        var names = Set<[UInt8]>()
         for batch in selection.batches(of: Self.itemsPerLookup) {
             let queries = batch.map { ItemQuery(ItemPath(from: $0), in: drive, for: self.subject) }
             for found in await self.drives.query(all: queries, deadline: self.drives.stepDeadline) {
                 let source = try found.get().located
                 guard source.isPresent else { throw DriveRefusal.noSuchItem }
                 try Self.check(folder, takes: source.item, isSameDrive: drive == target.drive)
+                guard names.insert(source.item.name.key).inserted else {
+                    throw DriveRefusal.nameTaken
+                }
                 first = first ?? source.item
                 items &+= source.item.treeCount
                 bytes &+= source.item.bytes

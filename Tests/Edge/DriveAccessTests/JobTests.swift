@@ -279,6 +279,9 @@ import Testing
             }
             try await ben.expect(
                 409, "POST jobs", ["kind": "copy", "items": [.text(own)], "parent_id": .text(own)])
+            let twins: JSONValue = try await [.text(own), .text(ben.create("ben/other/A"))]
+            try await ben.expect(
+                409, "POST jobs", ["kind": "move", "items": twins, "parent_id": "crew:1"])
         }
     }
 

@@ -338,7 +338,9 @@ extension APIClient {
             for index in 0..<10 {
                 editors.append(try await RelayEditor((index < 5 ? ada : ben).at(index % 5), file))
             }
-            try await ada.wait(.seconds(10))
+            // An editor's first message is recorded in the audit log.
+            for editor in editors { try await editor.send("first") }
+            try await ada.wait(.seconds(15))
             let commands = try ada.metricSum("holdfast_cluster_commands_total")
             var delays: [Duration] = []
             for number in 0..<300 {

@@ -72,7 +72,7 @@ import Testing
             for target in ["/one/more", "/ada/more", "/v1/content/ada/more"] {
                 let response = try await ada.send("PUT", target, body: [1])
                 expectEqual(response.status, .insufficientStorage)
-                #expect(response.text.contains("too many files"))
+                #expect(response.text.contains("one file or folder for every 4 KiB"))
             }
             try await ada.call("DELETE", "/one/0")
             try await expectEqual(ada.send("PUT", "/one/more", headers).status, .ok)
