@@ -373,7 +373,7 @@ extension DriveRefusal {
         case .insideItself, .isRoot, .notDeleted, .isOwner, .limitReached, .noSuchLock,
             .outsideHistory, .tooManyChanges, .rewindInProgress,
             .contentMismatch, .fenced, .tooManyGrants, .tooManyLinks, .tooManyUploads,
-            .tooManyLocks, .tooManyHolders:
+            .tooManyLocks, .tooManyHolders, .tooManyJobs:
             AccessError.broken("unexpected refusal from the drive: \(self)")
         }
     }

@@ -77,8 +77,9 @@ final class JobRecord: Sendable {
             return true
         case .jobTakenOver: return false
         case .limitReached:
-            guard self.policy != .always else { throw DriveRefusal.limitReached }
-            // The job continues without a record, and tries again later.
+            // Without a record, a job can't be canceled. It goes on only if the leader may be of
+            // the previous release, which counts finished jobs too.
+            guard self.policy != .always, !job.isMarked else { throw DriveRefusal.tooManyJobs }
             let now = self.drives.environment.now
             self.state.withLock {
                 $0.isPersisted = false

@@ -72,8 +72,12 @@ package struct RewindPreviews: Sendable {
         if wanted.lowerBound > 0, let kept = cache.fresh(key, at: environment.now),
             kept.page(wanted) != nil
         {
-            let now = try await drive.find(ItemPath(from: folder)).located
-            if now.role >= .editor, now.isPresent, now.item.change == kept.folder.item.change {
+            // The user may have lost the grant that reached back so far, and kept a newer one.
+            let now = try await drive.query(
+                HistoryQuery(below: folder, since: time, in: drive.name, for: subject))
+            if now.folder.role >= .editor, now.earliest <= time, !now.isTooEarly,
+                now.folder.item.change == kept.folder.item.change
+            {
                 return kept
             }
         }

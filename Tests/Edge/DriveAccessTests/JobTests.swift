@@ -1,5 +1,7 @@
 import Catalog
+import ClusterClient
 import Formats
+import Node
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
@@ -327,6 +329,24 @@ import Testing
             try await ada.expect(200, "PATCH files/\(top)", ["path": "crew/a"])
             try await ada.expect(200, "POST trash/\(top)/restore")
             try await ben.expect(404, "GET files/\(inner)/children")
+        }
+    }
+
+    @Test func `no copy runs beside a hundred jobs, where it couldn't be canceled`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            try await ben.create(["x"], in: "ben/a")
+            let (id, user) = (try await ben.id("ben/a"), try #require(UserName("ben")))
+            let group = try #require(try ben.testbed.node(0).cluster.group(owning: user.slot))
+            let (root, time) = (DriveItem(.root, in: user.drive), Timestamp(milliseconds: 0))
+            for number in 0..<UInt64(CatalogLimits.jobsPerUser) {
+                let job = DriveJob(
+                    number, of: user, started: time, source: root,
+                    sourceChange: VersionID(rawValue: 1), target: root,
+                    name: try #require(ItemName("c")), isMove: false, totalItems: 1, totalBytes: 0)
+                _ = try await ben.testbed.submit(AnyCommand(RecordJob(job, known: time)), in: group)
+            }
+            let refusal = try await ben.expect(409, "POST files/\(id)/copy", ["path": "ben/b"])
+            expectTrue(refusal.string("detail").contains("100 copies"))
         }
     }
 

@@ -49,6 +49,22 @@ extension APIClient {
         }
     }
 
+    @Test func `a preview's later pages end with the grant that reached back so far`() throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            try await ada.create("ada/f/old")
+            let folder = try await ada.id("ada/f")
+            try await ada.grant("editor", on: "ada:1", to: "ben")
+            let time = try await ada.moment()
+            try await ada.create(["a", "b"], in: "ada/f")
+            try await ada.grant("editor", on: folder, to: "ben")
+            let line = "GET files/\(folder)/rewind?to=\(time)&limit=1"
+            try await ben.expect(200, line)
+            try await ada.expect(204, "DELETE files/ada:1/grants/ben")
+            let later = try await ben.request("\(line)&cursor=1")
+            expectTrue(later.string("detail").contains("you got access"))
+        }
+    }
+
     @Test(.ci) func `a team's managers are warned once, and the warning's time undoes it all`()
         throws
     {

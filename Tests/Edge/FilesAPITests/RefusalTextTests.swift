@@ -8,14 +8,14 @@ import Testing
 @Suite struct RefusalTextTests {
     @Test func `each of a drive's limits has a text of its own, with a number`() {
         let limits = DriveRefusal.allCases.filter(Self.isLimit)
-        expectEqual(Set(limits.map(\.description)).count, 9)
+        expectEqual(Set(limits.map(\.description)).count, 10)
         for limit in limits { #expect(limit.description.contains { $0.isNumber }, "\(limit)") }
     }
 
     private static func isLimit(_ refusal: DriveRefusal) -> Bool {
         switch refusal {
         case .tooDeep, .tooManyChanges, .tooManyFiles, .changeQuotaExceeded, .tooManyGrants,
-            .tooManyLinks, .tooManyUploads, .tooManyLocks, .tooManyHolders:
+            .tooManyLinks, .tooManyUploads, .tooManyLocks, .tooManyHolders, .tooManyJobs:
             true
         default: false
         }

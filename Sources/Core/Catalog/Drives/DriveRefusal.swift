@@ -55,6 +55,7 @@ public enum DriveRefusal: UInt8, Error, CaseIterable, WireMessage {
     case tooManyLocks = 248
     /// The item has as many shared locks as it can.
     case tooManyHolders = 249
+    case tooManyJobs = 250
 }
 
 extension DriveRefusal: CustomStringConvertible {
@@ -96,6 +97,9 @@ extension DriveRefusal: CustomStringConvertible {
         case .tooManyLocks: Self.perUser("locks") + ". Close or unlock some files"
         case .tooManyHolders:
             "An item can have at most \(CatalogLimits.locksPerItem) shared locks. Try again later"
+        case .tooManyJobs:
+            "You can have \(CatalogLimits.jobsPerUser) copies, moves and rewinds running at once. "
+                + "Wait for one to finish, or cancel one"
         case .trashFull:
             "There's no space left for deleted files and old versions. Empty the trash or delete "
                 + "old versions"

@@ -66,16 +66,9 @@ enum JobOperations {
     static func start(
         _ request: FilesRequest, _ begin: (DriveJobs) async throws -> DriveJob
     ) async throws -> JobDocument {
-        do {
-            let document = self.describe(try await begin(self.jobs(request)))
-            request.exchange.extendHeaders { $0.addChecked("Location", "/v1/jobs/\(document.id)") }
-            return document
-        } catch DriveRefusal.limitReached {
-            throw Refusal(
-                .conflict, code: "too-many",
-                "You can have \(CatalogLimits.jobsPerUser) copies, moves and rewinds running at "
-                    + "once. Wait for one to finish, or cancel one")
-        }
+        let document = self.describe(try await begin(self.jobs(request)))
+        request.exchange.extendHeaders { $0.addChecked("Location", "/v1/jobs/\(document.id)") }
+        return document
     }
 
     static func list(_ request: FilesRequest) async throws -> DocumentList<JobDocument> {

@@ -100,7 +100,7 @@ extension Refusal {
             case .rewindInProgress: (.conflict, "rewind-in-progress")
             case .isOwner: (.conflict, "is-owner")
             case .limitReached, .tooManyGrants, .tooManyLinks, .tooManyUploads, .tooManyLocks,
-                .tooManyHolders:
+                .tooManyHolders, .tooManyJobs:
                 (.conflict, "too-many")
             case .quotaExceeded, .tooManyFiles, .changeQuotaExceeded:
                 (.insufficientStorage, "quota-exceeded")

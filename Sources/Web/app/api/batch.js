@@ -44,7 +44,7 @@ async function sendBatch(left) {
             return;
         }
         // Deleting permanently needs a recent sign-in, which each operation reports for itself.
-        const errors = results.map(result => result.problem && problem(result.problem.status, result.problem));
+        const errors = results.map(result => "problem" in result ? problem(result.problem.status, result.problem) : null);
         const needsPassword = error => error?.kind === "reauthentication-required";
         const isConfirmed = mayPrompt && errors.some(needsPassword) && await reauthenticate();
         if (errors.some(needsPassword)) mayPrompt = false;

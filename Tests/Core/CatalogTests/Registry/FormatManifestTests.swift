@@ -54,7 +54,7 @@ import Wire
     /// The refusals that a version after the first introduced.
     static let refusals: [DriveRefusal] = [
         .spelledDifferently, .tooManyGrants, .tooManyLinks, .tooManyUploads, .tooManyLocks,
-        .tooManyHolders,
+        .tooManyHolders, .tooManyJobs,
     ]
 
     /// The kinds of formats that nodes only send each other. All others are, or may be, stored.
