@@ -98,13 +98,15 @@ class Lists:
             folders.append(user.send("POST", "folders", {"parent_id": folders[-1], "name": name}, status=201)["id"])
         began = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
         folder = folders[-1]
-        puts = [{"action": "put", "parent_id": folder, "name": longest(f"item{number}"), "size": 0} for number in range(2 * COUNT)]
+        puts = [{"action": "put", "parent_id": folder, "name": longest(f"item{number}"), "size": 0}
+                for number in range(2 * COUNT)]
         ids = [result["file"]["id"] for result in batch(user, puts)]
         self.files = ids[:COUNT]
         batch(user, [{"action": "delete", "id": id} for id in ids[COUNT:]])
         for id in folders[1], *self.files[1:]:
             user.send("POST", f"files/{id}/grants", {"username": self.other.name, "role": "viewer"}, status=201)
-        each(user, self.files, lambda client, id: client.send("POST", f"files/{id}/links", {"label": longest("", 256)}, status=201))
+        each(user, self.files,
+             lambda client, id: client.send("POST", f"files/{id}/links", {"label": longest("", 256)}, status=201))
         each(user, self.files[:1000], lambda client, id: client.send("PUT", f"favorites/{id}", status=204), at_once=4)
         for number in range(COUNT):
             user.send("PUT", f"content/{self.files[0]}", str(number))

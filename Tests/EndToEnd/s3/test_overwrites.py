@@ -96,7 +96,8 @@ def test_every_way_to_write_shows_the_same_in_every_protocol(cluster, user):
         user.send("PROPPATCH", home(user) + name, PROPERTY, status=207)
         write(user, s3, name)
         shown[way] = views(user, s3, name)
-    expected = {"recent": [True] * 3, "metadata": {"executable": "true"}, "headers": [None, None], "old hashes": [], "content": NEW}
+    expected = {"recent": [True] * 3, "metadata": {"executable": "true"}, "headers": [None, None], "old hashes": [],
+                "content": NEW}
     # A copied or moved file has its source's properties.
     assert shown == {way: expected | {"property": None if way in ("copy", "move") else "red"} for way in WRITES}
 
@@ -106,7 +107,8 @@ def test_rclone_follows_an_edit_instead_of_reverting_it(cluster, user, run, tmp_
 
     def rclone(*arguments):
         run("rclone", "--config", os.devnull, "--retries", "1", "--s3-provider", "Other", "--s3-env-auth",
-            "--s3-endpoint", cluster.url(), "--s3-no-check-bucket", *arguments, **{name.upper(): value for name, value in key.items()})
+            "--s3-endpoint", cluster.url(), "--s3-no-check-bucket", *arguments,
+            **{name.upper(): value for name, value in key.items()})
 
     (tmp_path / "local").mkdir()
     (tmp_path / "local/a.txt").write_bytes(OLD)
