@@ -3036,6 +3036,52 @@ paths:
       responses:
         "204": {description: Stored}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/me/shared-copies:
+    get:
+      summary: List the copies in the user's own drive that are tied to their originals
+      parameters:
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+        - {$ref: "#/components/parameters/cursor"}
+      responses:
+        "200":
+          description: A page of the copies and their originals, by ID
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [copies, next_cursor]
+                properties:
+                  copies:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, original]
+                      properties:
+                        id: {type: string}
+                        original: {type: string}
+                  next_cursor: {type: string, nullable: true}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/me/shared-copies/{id}:
+    parameters: [{$ref: "#/components/parameters/id"}]
+    put:
+      summary: Tie a file in the user's own drive to its original, as Share in Photos does
+      description: >
+        If both are in one drive, the copy moves to the trash seconds after the original or a folder above it is deleted.
+        The tie ends when the copy is changed, renamed, moved or deleted, when a folder above it is moved or deleted, and
+        when the user moves the original to another drive.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [original]
+              properties:
+                original: {type: string, description: The ID of a file that the user can read}
+      responses:
+        "204": {description: Recorded}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/favorites:
     get:
       summary: List the user's favorites, newest first

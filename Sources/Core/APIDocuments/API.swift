@@ -225,6 +225,10 @@ public enum API {
         .get, "me/photo-folders")
     public static let setPhotoFolders = Endpoint<Requests.PhotoFolders, Void>(
         .put, "me/photo-folders")
+    public static let listSharedCopies = Endpoint<Void, SharedCopiesDocument>(
+        .get, "me/shared-copies")
+    public static let recordSharedCopy = Endpoint<Requests.SharedCopy, Void>(
+        .put, "me/shared-copies/{}")
     public static let listFavorites = Endpoint<Void, FavoritesDocument>(.get, "favorites")
     public static let addFavorite = Endpoint<Void, Void>(.put, "favorites/{}")
     public static let removeFavorite = Endpoint<Void, Void>(.delete, "favorites/{}")

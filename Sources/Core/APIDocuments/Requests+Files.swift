@@ -53,6 +53,11 @@ extension Requests {
         public var excluded: [String]?
     }
 
+    /// `PUT /v1/me/shared-copies/{id}`.
+    @Memberwise public struct SharedCopy: RequestDocument {
+        public let original: String
+    }
+
     /// `POST /v1/uploads`.
     @Memberwise public struct NewUpload: DestinationRequest {
         public var path: String?

@@ -295,6 +295,12 @@ package struct DriveHandle {
         }
     }
 
+    /// Ties a file in the user's own drive to an original, which the caller has found for them.
+    package func recordCopy(_ path: ItemPath, of original: DriveItem) async throws {
+        _ = try await self.change(
+            RecordSharedCopy(path, in: self.name, of: original, by: self.subject))
+    }
+
     /// Replaces a folder's encoded WebDAV properties.
     @discardableResult
     package func setProperties(

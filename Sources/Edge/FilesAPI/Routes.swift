@@ -198,6 +198,11 @@ extension FilesRoute {
         .init(API.countLocations, PhotoOperations.countLocations),
         .init(API.listPhotoFolders, for: .allFiles, PhotoOperations.listFolders),
         .init(API.setPhotoFolders, for: .allFiles, PhotoOperations.setFolders),
+        FilesRoute(
+            API.listSharedCopies, for: .users, query: "limit cursor", PhotoOperations.listCopies
+        ).needing(.release04),
+        FilesRoute(API.recordSharedCopy, for: .users, PhotoOperations.recordCopy)
+            .needing(.release04),
         .init(API.listFavorites, for: .allFiles, FavoriteOperations.list),
         .init(API.addFavorite, for: .allFiles, FavoriteOperations.add),
         .init(API.removeFavorite, for: .allFiles, FavoriteOperations.remove),

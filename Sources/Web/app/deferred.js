@@ -47,7 +47,7 @@ export {showMassChanges} from "./files/mass-changes.js";
 export {showRewind} from "./files/rewind.js";
 
 export {PhotosView} from "./views/photos.js";
-export {sharedCopiesOf} from "./photos/shared-copies.js";
+export {recordOriginal, sharedCopiesOf} from "./photos/shared-copies.js";
 
 export {NotificationsView} from "./views/notifications.js";
 

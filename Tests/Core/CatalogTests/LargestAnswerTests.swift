@@ -200,6 +200,9 @@ private final class LargestAnswers {
         try self.rows.world.send(WebhookTests.create(7, on: .root))
         try self.page(WebhooksQuery(of: nil), hasMore: \.rows.hasMore)
         try self.page(TeamsQuery(), hasMore: \.rows.hasMore)
+        try self.rows.world.confirmUpgrade()
+        try self.rows.world.tie("locked/file", to: "locked/file")
+        try self.page(SharedCopyTests.list, hasMore: \.hasMore)
         try self.queryIndex()
         try self.page(AccessKeysQuery(), hasMore: \.rows.hasMore)
         try self.list(UserSessionsQuery(of: ada), limit: CatalogLimits.sessionsPerUser) { $0.count }

@@ -186,7 +186,7 @@ struct SlotMoveGroups {
         try world.sampleUsage()
     }
 
-    /// Leaves a file's `Cancellations`, and a share that has a fingerprint.
+    /// Leaves a file's `Cancellations`, a share that has a fingerprint, and a `SharedCopy`.
     private func leaveCancellation(of name: String, _ world: DriveWorld) throws {
         try world.confirmUpgrade()
         let file = DriveItem(try world.declare(name).number, in: world.drive)
@@ -196,6 +196,7 @@ struct SlotMoveGroups {
             item: file, recipient: Self.user, role: .viewer, name: name, isFolder: false,
             sharedBy: ada, change: upload.id.version, fingerprint: FingerprintTests.hash)
         try world.send(RecordShare(notice))
+        try world.tie(name, to: name)
     }
 
     /// Creates a signed-in user with files, versions and trash.

@@ -193,6 +193,10 @@ enum RoleTable {
         Row("GET files/<image>/locations", viewers),
         Row("GET me/photo-folders", unscoped),
         Row("PUT me/photo-folders", #"{"included": []}"#, unscoped, 204),
+        Row("GET me/shared-copies", unscoped),
+        Row(
+            "PUT me/shared-copies/<fresh>", #"{"original": "<file>"}"#,
+            [401, 204, 404, 404, 404, 404, 404, 404, 404, 403, 403]),
         Row("GET favorites", unscoped),
         Row("PUT favorites/<file>", unscopedViewers, 204),
         Row("DELETE favorites/<file>", unscoped, 204),

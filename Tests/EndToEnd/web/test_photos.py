@@ -8,6 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from files.test_photos import upload_pair
+from support.cluster import wait_for
 from web.locations import located_files, pixels_of, traces_in
 from web.visitor import DESKTOP, PHONE, png
 
@@ -176,9 +177,14 @@ def test_shared_copies_lose_their_location_and_are_deleted_with_their_photos(use
     assert names() == before - {"camera.jpg", "plain.jpg"}
     ada.press("Undo")
     expect(ada.text("Restored 3 items")).to_be_visible()
+    wait_for("the restored copy's record", lambda: len(user.send("GET", "me/shared-copies")["copies"]) == len(before) - 1)
+
+    # The server deletes the copy of a photo that another client deletes.
+    user.send("DELETE", "files/" + user.send("GET", f"files?path={user.name}/trip/web.webp")["id"])
+    wait_for("the copy's deletion", lambda: names() == before - {"web.webp"})
     ada.go("My files")
     ada.menu_item("trip", "Delete").click()
-    expect(ada.text("Moved “trip” and 8 shared copies to trash")).to_be_visible()
+    expect(ada.text("Moved “trip” and 7 shared copies to trash")).to_be_visible()
     assert names() == set()
 
 

@@ -93,6 +93,9 @@ extension DriveTree {
         deleted.retentionDays = try self.retain(item)
         deleted.placedChange = self.entry.version
         deleted.recordChange(self.entry.version)
+        // This tells `SharedCopySweep` that the owner has moved the item to another drive.
+        deleted.isLeaving =
+            item.isLeaving && self.drive.derived.hasSharedCopies && self.subject?.isHarmless == true
         try self.write(deleted, from: item)
         self.drive.addToTrash(FolderDelta(of: item, isAdded: true))
         return deleted

@@ -30,6 +30,8 @@ public final class DriveTree {
     var changedFolders: Set<ItemNumber> = []
     /// Whether `EditingRows.quietly` is making a change.
     var isTyping = false
+    /// Whether this entry has deleted an item, in whatever way.
+    private var hasDeletions = false
     private let folders: ChangedFolders
     private let grants: GrantCache
     /// The entries that are no longer the newest change of some folder. See `Tables.historyIDs`.
@@ -147,6 +149,7 @@ public final class DriveTree {
     /// entry.
     func finish() throws(StoreError) {
         try self.allowance.evict(toFit: 0)
+        if self.hasDeletions { try SharedCopySweep.schedule(in: self) }
         self.writeFolders()
         for change in exchange(&self.superseded, with: []).sorted() {
             try self.entry.set(Tables.historyIDs[self.name, change], to: self.entry.now)
@@ -238,6 +241,7 @@ public final class DriveTree {
     private func writeRows(_ item: Item, _ before: Item?) {
         self.isChanged = true
         self.itemInvalidations.note(item, over: before)
+        if before?.isPresent == true, !item.isPresent { self.hasDeletions = true }
         self.spaceCounter.count(item, over: before)
         let entry = self.entry
         if self.drive.hasWebhooks, item.isFolder { self.changedFolders.insert(item.number) }

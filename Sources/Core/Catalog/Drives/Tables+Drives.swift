@@ -271,4 +271,10 @@ extension Tables {
         0x67, paidBy: .each(links))
     static let linksByCreator: IndexTable<Key3<Escaped<UserName>, Slot, HashBytes>> = Table(
         0xd0, paidBy: .each(links))
+    /// The copies that Photos has shared. The row of a purged copy stays until the next sweep.
+    static let sharedCopies = Table<Key2<InBucket, ItemNumber>, SharedCopy>(
+        0x8d, section: 79, paidBy: [.each(items), .changes], restore: .unchanged)
+    static let sharedCopySweeps: Table<InBucket, SharedCopySweep> = Table(
+        0x8e, section: 80, paidBy: .each(drives), restore: .unchanged,
+        lifespan: { $0.lifespan }, expire: SharedCopySweep.expire)
 }

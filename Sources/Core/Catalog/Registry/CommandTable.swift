@@ -91,6 +91,7 @@ public enum CommandTable {
         RecordJob.self,
         CancelJob.self,
         RemoveCopy.self,
+        RecordSharedCopy.self,
 
         // The global index.
         PreregisterEntries.self,

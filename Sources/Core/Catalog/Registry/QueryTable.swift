@@ -70,6 +70,7 @@ public enum QueryTable {
         ChunkIDsQuery.self,
         CancellationsQuery.self,
         SharedFingerprintQuery.self,
+        SharedCopiesQuery.self,
         AnnouncedPartsQuery.self,
         AuditQuery.self,
         ThumbnailQuery.self,

@@ -80,6 +80,29 @@ enum PhotoOperations {
         try await UserFavorites(try request.userDrives).set(folders)
     }
 
+    /// Lists the copies in the user's own drive that are tied to their originals.
+    static func listCopies(_ request: FilesRequest) async throws -> SharedCopiesDocument {
+        let subject = try request.subject
+        let drive = subject.user.drive
+        let page = try await RequestedPage<SharedCopy, KeySuffix>(request) { after, limit in
+            try await request.query(
+                SharedCopiesQuery(in: drive, for: subject, limit: limit, after: after))
+        }
+        let copies = page.items.map {
+            SharedCopiesDocument.Copy(
+                id: FileDocument.id($0.copy, in: drive), original: $0.original.fileID)
+        }
+        return SharedCopiesDocument(copies: copies, nextCursor: page.nextCursor)
+    }
+
+    /// Ties a copy to its original. If that is in the trash already, the copy follows it.
+    static func recordCopy(_ request: FilesRequest, _ body: Requests.SharedCopy) async throws {
+        let copy = try request.file
+        let original = try FileReference(id: body.original, field: "original")
+        _ = try await request.find(original)
+        try await request.drive(copy.drive).recordCopy(copy.path, of: original.start)
+    }
+
     private static func search(_ request: FilesRequest) async throws -> DriveSearch {
         let offset = try request.number("utc_offset", in: -1_440...1_440, default: 0)
         let options = SearchOptions(order: .taken, utcOffsetMinutes: Int64(offset))

@@ -85,7 +85,8 @@ export class FileActions {
         const deletion = {drive: drive.driveOf(files[0]), since: "9", until: "9"};
         ownDeletions.push(deletion);
         let last = "";
-        const removed = await this.each([...files, ...copies], "Deleting", async file => {
+        // The copies go first. Otherwise the server might delete one, and Undo would miss it.
+        const removed = await this.each([...copies, ...files], "Deleting", async file => {
             let time = null;
             try {
                 time = await withRetries(() => drive.remove(file), isGone);
@@ -104,8 +105,13 @@ export class FileActions {
         const own = removed.filter(file => !copies.includes(file));
         const what = [own.length > 0 && format.items(own),
             own.length < removed.length && format.count(removed.length - own.length, "shared copy", "shared copies")];
+        const undo = async () => {
+            await this.restore(removed);
+            // The server no longer ties a restored copy to its original.
+            if (copies.length > 0) await this.each(copies, "Restoring", (await loadDeferred()).recordOriginal);
+        };
         toast(`Moved ${what.filter(Boolean).join(" and ")} to trash`, {
-            action: {text: "Undo", run: () => this.restore(removed)},
+            action: {text: "Undo", run: undo},
             isPersistent: removed.length > persistentThreshold,
         });
         return true;

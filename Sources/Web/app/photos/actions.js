@@ -19,7 +19,7 @@ import {describeRules, passwordField} from "../sharing/links.js";
 import {filesOfInput} from "../uploads/sources.js";
 import {dayOf} from "./dates.js";
 import {DeletedPhotos} from "./library.js";
-import {copyWithLocation, copyWithoutLocation, recordOriginals, sharedFolderName} from "./shared-copies.js";
+import {copyWithLocation, copyWithoutLocation, recordOriginal, sharedFolderName} from "./shared-copies.js";
 
 /** Keeps the URL within the 8 KB that proxies accept. */
 const maxFilesOfArchive = 500;
@@ -210,7 +210,8 @@ export async function copyForSharing(photos, actions) {
     // A copy whose response was lost exists too, and must not outlive its photo.
     const copies = await drive.childrenOf(folder);
     if (copies.length === 0) return drive.remove(folder).then(() => null);
-    await recordOriginals(drive.parentOf(folder), Object.fromEntries(copies.map(({id, name}) => [id, originals.get(foldName(name))])));
+    const tied = copies.map(copy => ({...copy, original: originals.get(foldName(copy.name))}));
+    if ((await actions.each(tied, "Sharing", recordOriginal)).length < tied.length) return null;
     await createLink(folder, {role: "viewer", password: values.password});
     return folder;
 }

@@ -1,7 +1,8 @@
 // The copies that Share in Photos publishes. The timeline hides them, so they are deleted with their originals.
 //
-// A copy without its location has other content than its original. So the folder of all shares has a file that maps each
-// copy's ID to its original's. A copy that isn't in it, as from 0.3.0, is recognized by its content.
+// A copy without its location has other content than its original. So the server records each copy's original, and
+// deletes the copy by itself if both are in one drive. The web app also deletes copies, which covers originals in other
+// drives and lets Undo restore them. It recognizes a copy without a record, as from 0.3.0, by its content.
 
 import {contentURL, readContent, send} from "../api/client.js";
 import * as drive from "../api/drive.js";
@@ -13,8 +14,8 @@ import {sendFile} from "../uploads/transfer.js";
 import {mayStripLocation, stripLocation} from "./strip-location.js";
 
 export const sharedFolderName = "Shared photos";
-const originalsName = ".originals.json";
-const maxAttempts = 5;
+/** Until an upgrade from 0.3.0 is confirmed, the server records no originals. Its old edges don't know the routes. */
+const unsupportedStatuses = [404, 405, 501];
 
 /** @param {Item} file @param {Item} folder @param {string} name */
 export async function copyWithLocation(file, folder, name) {
@@ -52,48 +53,44 @@ async function everythingIn(folder) {
     return /** @type {Item[]} */ (files);
 }
 
-/** @param {{id: string}} root the folder of all shares */
-async function readShares(root) {
-    const files = await everythingIn(root);
-    const list = files.find(({name, parent_id}) => name === originalsName && parent_id === root.id);
-    const [originals, etag] = !list ? [] : await readContent(contentURL(list.id),
-        async response => [await response.json().catch(() => null), response.headers.get("ETag")], {cache: "no-store"});
-    return {files, originals: originals ?? {}, etag};
+/** Returns the ID of each copy's original, by the copy's ID. */
+async function readOriginals() {
+    const originals = /** @type {Map<string, string>} */ (new Map());
+    try {
+        for (let cursor = /** @type {string | null | undefined} */ (undefined); cursor !== null;) {
+            const page = await send("GET", "me/shared-copies", {query: {cursor}});
+            for (const {id, original} of page.copies) originals.set(id, original);
+            cursor = page.next_cursor;
+        }
+    } catch (error) {
+        if (!unsupportedStatuses.includes(error.status)) throw error;
+    }
+    return originals;
 }
 
-/**
- * Adds to the map of originals. The entries of deleted copies stay, since those may be restored.
- *
- * @param {{id: string}} root
- * @param {Record<string, string>} added
- */
-export async function recordOriginals(root, added) {
-    for (let attempts = 1; ; attempts += 1) {
-        const {originals, etag} = await readShares(root);
-        const headers = {"X-Requested-With": "holdfast", ...etag ? {"If-Match": etag} : {"If-None-Match": "*"}};
-        try {
-            return await readContent(contentURL(`${root.id}/${originalsName}`), async () => {},
-                {method: "PUT", headers, body: JSON.stringify({...originals, ...added})});
-        } catch (error) {
-            // Another tab has shared photos meanwhile.
-            if (error.status !== 412 || attempts === maxAttempts) throw error;
-        }
+/** @param {Item & {original?: string}} copy */
+export async function recordOriginal({id, original}) {
+    try {
+        if (original) await send("PUT", `me/shared-copies/${id}`, {body: {original}});
+    } catch (error) {
+        if (!unsupportedStatuses.includes(error.status)) throw error;
     }
 }
 
 /**
- * Returns the shared copies of these files, and of the photos in these folders.
+ * Returns the shared copies of these files, and of the photos in these folders, each with its recorded `original`.
  *
  * @param {Item[]} items
  */
 export async function sharedCopiesOf(items) {
     const root = (await send("GET", "me/photo-folders")).folders.find(({name}) => name === sharedFolderName);
     if (!root) return [];
-    const {files, originals} = await readShares(root);
+    const [files, originals] = await Promise.all([everythingIn(root), readOriginals()]);
     const [copies, inside] = [files.filter(isPhoto), new Set(files.map(({id}) => id))];
     let deleted = items;
     for (const item of copies.length > 0 ? items : []) if (item.kind === "folder") deleted = deleted.concat(await everythingIn(item));
     const ids = new Set(deleted.map(({id}) => id));
     const hashes = new Set(deleted.flatMap(({id, content_hash: hash}) => hash && !inside.has(id) ? [hash] : []));
-    return copies.filter(({id, content_hash: hash}) => !ids.has(id) && (originals[id] ? ids.has(originals[id]) : hashes.has(hash ?? "")));
+    return copies.map(copy => ({...copy, original: originals.get(copy.id)}))
+        .filter(({id, original, content_hash: hash}) => !ids.has(id) && (original ? ids.has(original) : hashes.has(hash ?? "")));
 }

@@ -64,7 +64,7 @@ import Wire
             Set(all).subtracting(managers),
             [
                 "AnswerShare", "SetMounts", "ChangeFavorites", "CreateWebhook", "AdvanceWebhook",
-                "RevokeShareLink", "ReleaseFinding",
+                "RevokeShareLink", "ReleaseFinding", "RecordSharedCopy",
             ])
     }
 

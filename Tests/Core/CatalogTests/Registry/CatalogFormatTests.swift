@@ -12,7 +12,7 @@ import Wire
         let work = try DriveWorld().workSamples()
         let commands: [any Command] = [
             work.advance, work.report, FingerprintTests.recordHash, FingerprintTests.recordIDs,
-            FingerprintTests.recordCancellation,
+            FingerprintTests.recordCancellation, SharedCopyTests.record,
             DerivedTests.store, DerivedTests.coverDrive, SaveTextTests.sample,
             AdmitVisitor(to: path("a"), in: ada.drive, by: ada),
             CoverNewDrives(with: Coverage(revision: 2, indexesText: true, checksHashes: true)),
@@ -194,7 +194,7 @@ import Wire
         ownQueries.map(AnyQuery.init) + RestoreTests.queries + VersionSamples.queries
         + DriveSamples.queries + WebhookTests.queries.map(AnyQuery.init)
         + OutboxTests.queries.map(AnyQuery.init) + GlobalIndexTests.queries + UsageTests.queries
-        + ScanTests.queries
+        + ScanTests.queries + [AnyQuery(SharedCopyTests.list)]
 
     static func answers() throws -> [CatalogAnswer] {
         let bootstrap = try SystemTests.bootstrap()

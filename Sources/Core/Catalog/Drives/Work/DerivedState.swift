@@ -18,6 +18,8 @@ import Wire
     /// The changes that `SaveText` may make before it is charged like other commands.
     var saves = RowBudget()
     var moves: HistoryAllowance.Moves?
+    /// Whether the drive may have a `SharedCopy`. If not, deletions look for none.
+    var hasSharedCopies = false
 
     mutating func charge(editing bytes: Int64) {
         self.editingBytes = self.editingBytes.adding(bytes)
