@@ -75,6 +75,14 @@ private final class LargestAnswers {
             hasMore: \.rows.hasMore)
     }
 
+    func queryMoves() throws {
+        let (world, folder) = (self.rows.world, self.rows.folder)
+        let since = try world.change(world.put(path("old", from: folder))).item.change
+        try world.change(world.move(path("old", from: folder), to: path("new", from: folder)))
+        let moved = MovedItemsQuery(below: folder, since: since, in: ada.drive, for: ada)
+        try self.page(moved) { !$0.next.isEmpty }
+    }
+
     func queryFolder() throws {
         let (drive, number) = (ada.drive, self.rows.folder)
         let (folder, start) = (ItemPath(from: number), VersionID(rawValue: 0))
@@ -234,8 +242,8 @@ private final class LargestAnswers {
         Inbox Item LoginApproval Manifest MasterKeys Mounts Object RepairLedger Restore
         Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession
         Vacancy Version FormerLayout BatchPreflight Config Webhook ACMEState
-        ItemWatch Editing ReplacedSave
-        ItemRole MailToken Fingerprint SharedFingerprint Cancellations ChunkIDs Derived AwaitedPackages
+        ItemWatch Editing ReplacedSave CopyAudience Verdict AwaitedPackages
+        ItemRole MailToken Fingerprint SharedFingerprint Cancellations ChunkIDs Derived
         MediaDetails IdentityClaim ChunkSizes AnnouncedParts EndedSession ItemAccess
         ListedUser NamedShareLink IndexBuild DueContent
         """.split(whereSeparator: \.isWhitespace).map { "\($0)Query" }
@@ -248,6 +256,7 @@ private final class LargestAnswers {
         try answers.queryCluster()
         try answers.queryUsage()
         try answers.queryFindings()
+        try answers.queryMoves()
         let covered = Set(answers.asked.map { "\($0)" } + Self.lookups)
         expectEqual(QueryTable.queries.map { "\($0)" }.filter { !covered.contains($0) }, [])
     }
