@@ -76,11 +76,15 @@ private final class LargestAnswers {
     }
 
     func queryMoves() throws {
-        let (world, folder) = (self.rows.world, self.rows.folder)
-        let since = try world.change(world.put(path("old", from: folder))).item.change
-        try world.change(world.move(path("old", from: folder), to: path("new", from: folder)))
-        let moved = MovedItemsQuery(below: folder, since: since, in: ada.drive, for: ada)
-        try self.page(moved) { !$0.next.isEmpty }
+        let world = self.rows.world
+        let folder = try world.change(world.makeFolder(path("moves"))).item
+        for number in 0...CatalogLimits.listPage {
+            try world.change(world.makeFolder(path("moves/new")))
+            try world.change(world.move(path("moves/new"), to: path("moves/\(number)")))
+        }
+        let moved = MovedItemsQuery(
+            below: folder.number, since: folder.change, in: ada.drive, for: ada)
+        try self.page(moved, copies: nil) { !$0.next.isEmpty }
     }
 
     func queryFolder() throws {

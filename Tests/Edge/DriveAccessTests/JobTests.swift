@@ -336,14 +336,17 @@ import Testing
         try APIClient.run(nodeCount: 1) { _, ben in
             try await ben.create(["x"], in: "ben/a")
             let (id, user) = (try await ben.id("ben/a"), try #require(UserName("ben")))
-            let group = try #require(try ben.testbed.node(0).cluster.group(owning: user.slot))
+            let (testbed, cluster) = (ben.testbed, try ben.testbed.node(0).cluster)
             let (root, time) = (DriveItem(.root, in: user.drive), Timestamp(milliseconds: 0))
             for number in 0..<UInt64(CatalogLimits.jobsPerUser) {
                 let job = DriveJob(
                     number, of: user, started: time, source: root,
                     sourceChange: VersionID(rawValue: 1), target: root,
                     name: try #require(ItemName("c")), isMove: false, totalItems: 1, totalBytes: 0)
-                _ = try await ben.testbed.submit(AnyCommand(RecordJob(job, known: time)), in: group)
+                let outcome = await testbed.client.withAccess(on: testbed[0]) { _, _, deadline in
+                    try await cluster.submit(RecordJob(job, known: time), deadline: deadline)
+                }
+                _ = try #require(outcome).get()
             }
             let refusal = try await ben.expect(409, "POST files/\(id)/copy", ["path": "ben/b"])
             expectTrue(refusal.string("detail").contains("100 copies"))
