@@ -132,5 +132,5 @@ def test_a_firm_works_in_one_team_drive_from_one_address(server, tmp_path):
         for batch in range(20):
             to = [f"{batch}.{number}@example.net" for number in range(10)]
             sender.send("POST", f"files/{file['id']}/links/{link['id']}/mail", {"to": to}, status=204)
-        wait_for("every customer has the link", lambda: len(mail.messages) >= 200, seconds=120)
+            wait_for("these customers have the link", lambda batch=batch: len(mail.messages) >= 10 * (batch + 1))
     at_once(lambda _: Remote(server).send("GET", urllib.parse.urlsplit(link["url"]).path), range(1_000))

@@ -49,6 +49,7 @@ def test_an_address_without_an_account_is_sent_a_link_until_the_daily_limit(node
 
     for batch in range(83):
         user.send("POST", f"{links}/{link['id']}/mail", {"to": [f"{batch}.{n}@example.net" for n in range(3)]}, status=204)
+        wait_for("the queue has space", lambda batch=batch: len(smtp.messages) >= 3 * batch - 20)
     visitor.share("zoe@example.net", "Can view")
     visitor.press("Send link")
     offer = visitor.page.get_by_role("dialog", name="Share by link")

@@ -205,7 +205,7 @@ import Testing
             expectTrue(try await ben.auditLog("ben").contains { $0.contains("linkMailed") })
 
             world.server.set(.fail(.unreachable))
-            for (status, numbers) in [(204, 0..<20), (204, 20..<40), (409, 40..<50)] {
+            for (status, numbers) in [(204, 0..<20), (204, 20..<40), (409, 40..<51)] {
                 let to = numbers.map { JSONValue.text("\($0)@example.net") }
                 try await ben.expect(status, line, ["to": .array(to)])
             }
