@@ -29,8 +29,11 @@ class Remote(Client):
 @pytest.fixture
 def server(tmp_path):
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    with Cluster(tmp_path / "server", nodes=1, node_options=("--trusted-proxies", "127.0.0.1")) as running:
-        yield running
+    cluster = Cluster(tmp_path / "server", nodes=1)
+    cluster.create()
+    cluster.node_options = ("--trusted-proxies", "127.0.0.1", "--public-url", cluster.url())
+    with cluster:
+        yield cluster
 
 
 def at_once(action, values):
@@ -72,7 +75,8 @@ def test_a_family_sorts_its_photos_and_collects_those_of_a_wedding(server):
     folders = child.send("GET", f"files/{album['id']}/children")["files"]
     files = [file for folder in folders for file in child.send("GET", f"files/{folder['id']}/children?limit=500")["files"]]
     assert len(files) == len(photos)
-    change_all(child, [{"action": "move", "id": file["id"], "name": f"2026 {file['name']}"} for file in files])
+    change_all(child, [{"action": "move", "id": file["id"], "parent_id": file["parent_id"], "name": f"2026 {file['name']}"}
+                       for file in files])
     for file in files[:300]:
         parent.send("POST", f"files/{file['id']}/links", {}, status=201)
     change_all(child, [{"action": "delete", "id": file["id"]} for file in files[300:]])
