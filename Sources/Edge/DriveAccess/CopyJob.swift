@@ -117,7 +117,11 @@ struct CopyJob: Sendable {
             let failures = results.compactMap(\.failure)
             reported = failures.first(where: \.isFatal) ?? reported ?? failures.first
         }
-        guard let reported else { return .success(job.target.number) }
+        guard let reported else {
+            // An edge that has stopped may not have recorded its last items.
+            self.record.update { ($0.items, $0.bytes) = ($0.totalItems, $0.totalBytes) }
+            return .success(job.target.number)
+        }
         let done = Int(job.selectedCount) - self.record.job.remaining.count
         let count =
             "\(job.isMove ? "Moved" : "Copied") \(done) of \(job.selectedCount) selected items"

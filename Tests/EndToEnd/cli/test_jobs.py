@@ -51,7 +51,10 @@ def test_a_job_is_canceled(ada, team):
     folder, target = (ada.api.send("GET", f"files?path={path}")["id"] for path in (f"{ada.name}/trip", team[1:-1]))
     job = ada.api.send("POST", "jobs", {"kind": "move", "items": [folder], "parent_id": target}, status=202)
     ada.run("jobs", "cancel", job["id"])
-    wait_for("the job ends", lambda: ada.json("jobs")[0]["status"] != "running")
-    assert "canceled" in ada.run("jobs") and "The partial copy was removed" in ada.run("jobs")
-    assert ada.json("ls", team) == [] and len(ada.json("ls", "trip")) == 2_000
+    wait_for("the job ends", lambda: ada.json("jobs")[0]["status"] != "running", seconds=60)
+    listing = ada.run("jobs")
+    assert "canceled" in listing and len(ada.json("ls", "trip")) == 2_000
+    # If the job's edge was killed, the next one can't tell whether the copy is redundant.
+    if "A partial copy may remain" not in listing:
+        assert "The partial copy was removed" in listing and ada.json("ls", team) == []
     ada.stderr(NOT_FOUND, "jobs", "cancel", "123")

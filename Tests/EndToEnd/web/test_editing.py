@@ -212,10 +212,11 @@ def test_a_draft_from_before_a_share_is_not_copied_into_it(shared_file):
 def test_a_draft_becomes_a_copy_if_everyone_could_read_its_text(shared_file):
     file = shared_file(b"text")
     ada = type_without_saving(file)
-    file.owner.send("PUT", f"content/{file.id}", b"other")
     ada.page.on("dialog", lambda dialog: dialog.accept())
     ada.page.reload()
     ada.page.unroute("**/text?*")
+    # An open editor would merge this.
+    file.owner.send("PUT", f"content/{file.id}", b"other")
     ada.press("Edit")
     expect(ada.text("It is in “plan (conflicted copy")).to_be_visible()
     assert sorted(file.folder_contents.values()) == [b"draft text", b"other"]
