@@ -247,7 +247,7 @@ private final class LargestAnswers {
         Session Slot Team Thumbnail TwoFactor Upload UploadPreflight UploadReceipt User UserSession
         Vacancy Version FormerLayout BatchPreflight Config Webhook ACMEState
         ItemWatch Editing ReplacedSave CopyAudience Verdict AwaitedPackages
-        ItemRole MailToken Fingerprint SharedFingerprint Cancellations ChunkIDs Derived
+        ItemRole MailToken Fingerprint SharedFingerprint Cancellations ChunkIDs Derived Invitation
         MediaDetails IdentityClaim ChunkSizes AnnouncedParts EndedSession ItemAccess
         ListedUser NamedShareLink IndexBuild DueContent
         """.split(whereSeparator: \.isWhitespace).map { "\($0)Query" }

@@ -125,7 +125,7 @@ struct ProviderSignIn {
         if owner?.identity?.id != self.id { owner = nil }
         let (name, proof): (UserName, TokenHash)
         // A deleted user's claim keeps them out, so only a proven link may replace it.
-        let claimsFirst = owner?.isRemoved != true
+        var claimsFirst = owner?.isRemoved != true
         switch self.flow.purpose {
         case .browser, .app, .pendingApp:
             guard let owner else { return try await self.createAccount(replacing: claimant) }
@@ -133,8 +133,8 @@ struct ProviderSignIn {
             return owner.name
         case .invitation(let token, let invited):
             (name, proof) = (invited, TokenHash(of: token))
-            // A claim for a name without a user would choose that of a new account.
-            guard try await self.find(UserQuery(name)) != nil else { throw SignOnError.cannotLink }
+            // A wrong token must not leave a claim behind. `LinkIdentity` has the last word.
+            if try await !self.isInvitation(proof, of: name) { claimsFirst = false }
         case .session(let token):
             proof = TokenHash(of: token)
             guard let slot = BearerToken(token)?.slot,
@@ -154,6 +154,11 @@ struct ProviderSignIn {
         guard try await self.submit(link) == .userChanged else { throw SignOnError.cannotLink }
         if !claimsFirst { try await self.claim(for: name, replacing: claimant) }
         return name
+    }
+
+    private func isInvitation(_ token: TokenHash, of name: UserName) async throws -> Bool {
+        guard self.cluster.isSupportedByAllNodes(.release04) else { return false }
+        return try await self.find(InvitationQuery(token, of: name)) != nil
     }
 
     private func claim(for name: UserName, replacing previous: UserName?, isCreation: Bool = false)

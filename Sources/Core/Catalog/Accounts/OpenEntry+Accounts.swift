@@ -25,12 +25,4 @@ extension OpenEntry {
         self.wakeClients(of: name)
         self.invalidate(.account(of: name))
     }
-
-    /// Returns whether a token is that of the user's pending invitation, or of its mailed link.
-    func isInvited(_ user: User, by token: TokenHash) throws(StoreError) -> Bool {
-        guard let invitation = user.invitation, invitation.expires > self.now else { return false }
-        let mailed = try self.view.get(Tables.mailTokens[user.name.slot, token.sha256])
-        return invitation.token == token
-            || mailed?.purpose == .invitation && mailed?.isValid(for: user, at: self.now) == true
-    }
 }

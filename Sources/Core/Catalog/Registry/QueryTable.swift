@@ -32,6 +32,7 @@ public enum QueryTable {
         UserSessionsQuery.self,
         LoginApprovalQuery.self,
         MailTokenQuery.self,
+        InvitationQuery.self,
         IdentityClaimQuery.self,
         TwoFactorQuery.self,
         TeamQuery.self,

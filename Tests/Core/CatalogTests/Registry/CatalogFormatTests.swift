@@ -194,7 +194,8 @@ import Wire
         ownQueries.map(AnyQuery.init) + RestoreTests.queries + VersionSamples.queries
         + DriveSamples.queries + WebhookTests.queries.map(AnyQuery.init)
         + OutboxTests.queries.map(AnyQuery.init) + GlobalIndexTests.queries + UsageTests.queries
-        + ScanTests.queries + [AnyQuery(SharedCopyTests.list)]
+        + ScanTests.queries + [AnyQuery(SharedCopyTests.list), AnyQuery(invitation)]
+    private static let invitation = InvitationQuery(UsersTests.token(1), of: ada)
 
     static func answers() throws -> [CatalogAnswer] {
         let bootstrap = try SystemTests.bootstrap()

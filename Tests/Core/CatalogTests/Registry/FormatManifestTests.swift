@@ -18,7 +18,7 @@ import Wire
             "query 165 ", "query 166 ",
             "command 320 ", "query 169 ", "query 170 ", "row 158", "row 159", "spelling ",
             "shared-fingerprint ", "creating-claim ", "public-hosts ", "drive-refusal ",
-            "command 290 ", "query 156 ", "row 141", "row 142",
+            "command 290 ", "query 156 ", "query 157 ", "row 141", "row 142",
         ],
         ClusterVersion.release02.rawValue: [
             "grantee 4 ", "encrypted-url ", "unknown-age 101 ",

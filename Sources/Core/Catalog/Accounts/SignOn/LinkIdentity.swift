@@ -33,7 +33,7 @@ import Wire
         }
         let session = try entry.view.users.session(self.proof, in: self.name.slot, at: entry.now)
         let isRecent = session?.session.isRecentlyAuthenticated(at: entry.now) == true
-        let isInvited = try entry.isInvited(user, by: self.proof)
+        let isInvited = try user.isInvited(by: self.proof, at: entry.now, in: entry.view)
         guard isInvited || isRecent && session?.user.name == self.name else {
             return .signInRefused
         }

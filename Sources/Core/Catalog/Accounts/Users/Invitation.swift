@@ -9,6 +9,35 @@ import Wire
     public let expires: Timestamp
 }
 
+extension User {
+    /// Returns whether a token is that of the user's pending invitation, or of its mailed link.
+    func isInvited(by token: TokenHash, at now: Timestamp, in view: CatalogView) throws(StoreError)
+        -> Bool
+    {
+        guard let invitation = self.invitation, invitation.expires > now else { return false }
+        let mailed = try view.get(Tables.mailTokens[self.name.slot, token.sha256])
+        return invitation.token == token
+            || mailed?.purpose == .invitation && mailed?.isValid(for: self, at: now) == true
+    }
+}
+
+/// Returns a user's name if a token invites them.
+@Wire public struct InvitationQuery: Query {
+    public static let rules = QueryRules(tag: 157, mayAnswerFromMemory: true)
+
+    @Label("_") public let token: TokenHash
+    @Label("of") public let name: UserName
+
+    public var slot: Slot? { self.name.slot }
+
+    public func answer(from view: CatalogView) throws(StoreError) -> QueryResult<UserName> {
+        guard let user = try view.users.user(self.name), let now = try view.applied()?.time,
+            try user.isInvited(by: self.token, at: now, in: view)
+        else { return .absent }
+        return .found(self.name)
+    }
+}
+
 /// Invites a user to set a password, and revokes their old password, sessions and access keys.
 /// If they have a confirmed address, a second link for the same invitation is mailed to it.
 @Wire public struct InviteUser: DelegatedCommand {
@@ -79,7 +108,9 @@ import Wire
         if let mailed, mailed.purpose == .reset, mailed.isValid(for: user, at: entry.now) {
             return try self.reset(&user, in: entry)
         }
-        guard try entry.isInvited(user, by: self.token) else { return .invitationExpired }
+        guard try user.isInvited(by: self.token, at: entry.now, in: entry.view) else {
+            return .invitationExpired
+        }
         user.invitation = nil
         user.password = self.password
         try entry.set(user)
