@@ -11,7 +11,7 @@ enum JobsCommand {
             \(Self.verbs.usage(of: "jobs"))
 
             List your copies, moves and rewinds that run on the server, and the latest of
-            the last day, oldest first: start (UTC), ID, status, items done, what it does,
+            the last day, oldest first: start, ID, status, items done, what it does,
             and why it failed.
 
             \(Self.verbs.summaries)

@@ -50,7 +50,7 @@ extension FuzzTarget {
         """
     private static let shares = """
         {"shares":[{"file":\(Self.file),"shared_by":"ada","team":null,"shared_at":"t",\
-        "state":"accepted"}]}
+        "state":"accepted"}],"next_cursor":null}
         """
     private static let grants = """
         {"grants":[{"username":"ada","display_name":null,"role":"editor","granted_by":"ada",\
@@ -93,7 +93,7 @@ extension FuzzTarget {
         {"version_id":"v","size":1,"blocks":"\(Base64.encode(Self.hashes.blocks[0]))",\
         "next_offset":null}
         """
-    private static let drives = #"{"drives":[\#(Self.drive),\#(Self.drive)]}"#
+    private static let drives = #"{"drives":[\#(Self.drive),\#(Self.drive)],"next_cursor":null}"#
     private static let fetched = #"{"version_id":"v","size":1,"length":1}\#na"#
     private static let path: RemotePath = {
         var path = RemotePath(bucket: "d", key: "a")

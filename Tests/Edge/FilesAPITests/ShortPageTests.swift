@@ -47,7 +47,8 @@ import Testing
                 try await ada.grant(
                     "viewer", on: try await ada.create("\(folder)/\(number)"), to: "ben")
             }
-            expectEqual(try await ada.get("shares/by-me").list("grants").count, 140)
+            let pages = try await ada.pages("shares/by-me?limit=1000")
+            expectEqual(pages.flatMap { $0.list("grants") }.count, 140)
         }
     }
 }

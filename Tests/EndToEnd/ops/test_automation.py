@@ -12,7 +12,7 @@ from cli.shell import Shell
 from support.cluster import PROGRAM, Cluster, wait_for
 from support.webhook_receiver import Receiver
 
-NOT_FOR_OPERATORS = """put get sync ls search cat cp mv mkdir rm versions trash rewind stat du usage locks share unshare link
+NOT_FOR_OPERATORS = """put get sync ls search cat cp mv jobs mkdir rm versions trash rewind stat du usage locks share unshare link
     links login logout whoami mail server completion""".split()
 
 # Each step runs twice. Its columns: the command; members of the first result; the second run's error, if any.

@@ -172,7 +172,9 @@ struct HistoryRound {
             "/v1/trash/\(id)", "/v1/files/\(file.id)/versions", "\(trashbin)/a.d\(number ?? 0)",
         ]
         // If the owner emptied the trash, the other rounds would have nothing left to check.
-        if isOwner { self.model.purge(in: self.name) } else { targets += ["/v1/trash", trashbin] }
+        // The editor names the drive, since they may empty their own trash.
+        let trash = "/v1/trash?drive=\(self.owner.name)"
+        if isOwner { self.model.purge(in: self.name) } else { targets += [trash, trashbin] }
         if self.chance(0.8), let target = clients.random.pick(targets) {
             try await clients.call(user, "DELETE", target)
         } else {

@@ -128,9 +128,8 @@ import Testing
             options.askForSecret = ask
             let client = FileClient(
                 environment, loop: environment.simulatedLoops[0], options: options, security: nil)
-            do { try await client.drives?.send(API.deleteTeam(team, about: "team")) } catch {
-                return "\(error)"
-            }
+            let call = API.deleteTeam(team, query: [("new_owner", "nobody")], about: "team")
+            do { try await client.drives?.send(call) } catch { return "\(error)" }
             return "deleted"
         }
         expectEqual(outcome, "deleted")
