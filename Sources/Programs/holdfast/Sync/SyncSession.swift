@@ -29,7 +29,7 @@ struct SyncSession: Codable, Sendable {
     /// It is `nil` if the session has all of the user's roles, as those of 0.3.0 do.
     var reach: Reach?
 
-    /// Returns the reach that a folder with this session needs.
+    /// Returns the reach that the token of a synced folder needs.
     func reach(for folder: SyncedFolder) -> Reach {
         folder.includesShares || self.folder == nil ? .allDrives : .folder
     }
