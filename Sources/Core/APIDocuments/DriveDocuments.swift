@@ -65,6 +65,8 @@ import Primitives
     public let time: String
     @Omittable public var snapshot: String?
     @Omittable public var lockState: String?
+    /// For a viewer of the folder, the IDs of the items in it that they may edit.
+    @Omittable public var editable: [String]?
 
     @Memberwise public struct Entry: APIDocument {
         public let kind: String

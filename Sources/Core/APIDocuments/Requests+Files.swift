@@ -68,6 +68,7 @@ extension Requests {
         public var keepBoth: Bool?
         public var ifAbsent: Bool?
         public var ifVersion: String?
+        public var ifMoveKeepsReaders: PlannedMove?
         public var restoreGeneration: String?
         public let size: UInt64
         public var chunkSize: UInt64?
@@ -95,11 +96,19 @@ extension Requests {
         public var path: String?
         public var parentID: String?
         public var name: String?
+        public var ifMoveKeepsReaders: PlannedMove?
+    }
+
+    /// A move that a client has yet to send.
+    @Memberwise public struct PlannedMove: RequestDocument {
+        public let id: String
+        public let parentID: String
     }
 
     /// `POST /v1/batch`.
     @Memberwise public struct Batch: RequestDocument {
         public var restoreGeneration: String?
+        public var atomic: Bool?
         public let changes: [Change]
     }
 
@@ -111,6 +120,7 @@ extension Requests {
         public var path: String?
         public var parentID: String?
         public var name: String?
+        public var newFolders: [String]?
         public var targetID: String?
         public var replace: Bool?
         public var size: UInt64?
@@ -123,6 +133,9 @@ extension Requests {
         public var ifVersion: String?
         public var ifChange: String?
         public var ifAt: Place?
+        public var ifReaders: String?
+        public var ifMoveKeepsReaders: PlannedMove?
+        public var ifUnshared: Bool?
 
         @Memberwise public struct Place: RequestDocument {
             public let parentID: String

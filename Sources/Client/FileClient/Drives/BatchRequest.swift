@@ -12,6 +12,7 @@ struct BatchRequest: Sendable {
 
     /// Further headers of the request.
     var headers: [(String, String)] = []
+    var isAtomic = false
     private var changes: [(document: Requests.Change, content: [UInt8])] = []
 
     /// - Parameter content: The file, if the change is a `put`.
@@ -35,7 +36,8 @@ struct BatchRequest: Sendable {
         return try await edges.inBatches(self.changes, of: request, sizeBytes: \.content.count) {
             (changes, request) async throws(FileClientError) in
             var body = Requests.Batch(
-                restoreGeneration: restoreGeneration, changes: changes.map(\.document)
+                restoreGeneration: restoreGeneration, atomic: self.isAtomic ? true : nil,
+                changes: changes.map(\.document)
             ).json.line
             body.reserveCapacity(changes.reduce(body.count) { $0 + $1.content.count })
             for change in changes { body += change.content }

@@ -18,6 +18,8 @@ package enum RemoteChange: Equatable, Sendable {
     /// Changes the attributes that differ, so that a concurrent change of another one stands.
     /// A folder has an empty version, and only `isOwnerOnly`.
     case setAttributes(UInt64, version: String, from: FileAttributes, to: FileAttributes)
+    /// Makes a change only if a further condition holds.
+    indirect case only(RemoteChange, if: ChangeCondition)
 
     /// The position of the change's action in a request. An edge runs only consecutive changes with
     /// the same action together.
@@ -29,6 +31,7 @@ package enum RemoteChange: Equatable, Sendable {
         case .setAttributes: 3
         case .put: 4
         case .deleteFile, .deleteFolder: 5
+        case .only(let change, _): change.rank
         }
     }
 
@@ -36,8 +39,27 @@ package enum RemoteChange: Equatable, Sendable {
         switch self {
         case .deleteFile, .deleteFolder: true
         case .createFolder, .put, .copy, .move, .setAttributes: false
+        case .only(let change, _): change.isDeletion
         }
     }
+}
+
+/// A condition of a `RemoteChange`. An item's *readers* are the recipients and links that the
+/// folders above it name.
+///
+/// The refusal's code is `readers-added`, `readers-lost` or `readers-added-and-lost` for what the
+/// move would do, `shared` for `unshared`, and `unsupported` if the server can't tell.
+package enum ChangeCondition: Equatable, Sendable {
+    /// A move neither adds nor loses readers.
+    case sameReaders
+    /// A move adds no readers.
+    case noNewReaders
+    /// Moving another item into a folder would lose no readers. It is for a file's new version.
+    case keepsReaders(moving: UInt64, into: UInt64)
+    /// Neither the item that is moved nor anything below it has changed.
+    case unchanged(since: ChangeNumber)
+    /// The file that is deleted has no grant and no link of its own.
+    case unshared
 }
 
 extension RemoteFolder {
@@ -47,16 +69,22 @@ extension RemoteFolder {
     /// Applies up to 1,000 changes with up to 8 MiB of content. They must not depend on each other,
     /// since they run in any order.
     ///
+    /// - Parameter isAtomic: Whether they are moves and deletions that all take effect at once, or
+    ///   not at all. They may then take each other's names.
     /// - Returns: For each change, the item's new state (`nil` after a deletion) or its refusal. A
     ///   failed condition is 409 or 412, and a missing item may be 404. After a 5xx other than 507,
     ///   the change may have been applied.
     /// - Throws: The errors of `FileClient` if the request as a whole fails.
     package func apply(
-        _ changes: [RemoteChange]
+        _ changes: [RemoteChange], isAtomic: Bool = false
     ) async throws(FileClientError) -> [Result<RemoteItem?, EdgeRefusal>] {
         let order = changes.indices.sorted { (changes[$0].rank, $0) < (changes[$1].rank, $1) }
         var request = BatchRequest()
-        for index in order { self.add(changes[index], to: &request) }
+        request.isAtomic = isAtomic
+        for index in order {
+            let (entry, content) = self.entry(for: changes[index])
+            request.add(entry, content: content)
+        }
         let (subject, fence) = (self.id(self.number), self.client.edges.fence)
         let token = fence.token
         let files = try await request.send(
@@ -73,7 +101,7 @@ extension RemoteFolder {
         return results
     }
 
-    private func add(_ change: RemoteChange, to request: inout BatchRequest) {
+    private func entry(for change: RemoteChange) -> (Requests.Change, content: [UInt8]?) {
         func item(_ action: String, _ number: UInt64, at place: RemotePlace?) -> Requests.Change {
             Requests.Change(
                 action: action, id: self.id(number),
@@ -94,6 +122,7 @@ extension RemoteFolder {
         case .move(let number, let from, let to):
             entry = item("move", number, at: from)
             (entry.parentID, entry.name) = (self.id(to.parent), to.name)
+            if !to.newFolders.isEmpty { entry.newFolders = to.newFolders }
         case .deleteFile(let number, let place, let version):
             entry = item("delete", number, at: place)
             entry.ifVersion = version
@@ -104,8 +133,22 @@ extension RemoteFolder {
             entry = item("set-attributes", number, at: nil)
             if !version.isEmpty { entry.ifVersion = version }
             entry.state(new, differingFrom: old)
+        case .only(let inner, let condition):
+            (entry, content) = self.entry(for: inner)
+            self.state(condition, in: &entry)
         }
-        request.add(entry, content: content)
+        return (entry, content)
+    }
+
+    func state(_ condition: ChangeCondition, in entry: inout Requests.Change) {
+        switch condition {
+        case .sameReaders: entry.ifReaders = "same"
+        case .noNewReaders: entry.ifReaders = "none-added"
+        case .keepsReaders(let item, let folder):
+            entry.ifMoveKeepsReaders = .init(id: self.id(item), parentID: self.id(folder))
+        case .unchanged(let change): entry.ifChange = "\(change)"
+        case .unshared: entry.ifUnshared = true
+        }
     }
 
     /// - Parameter id: The field for the ID of a file that gets a new version.

@@ -12,6 +12,8 @@ import Primitives
     package var isWritable: Bool
     /// The edge's clock when it answered.
     package var serverTime: Timestamp
+    /// The numbers of the items that the user may edit, although the folder isn't writable.
+    package var editableItems: [UInt64] = []
 }
 
 /// The result of reading the change feed to its end.
@@ -187,7 +189,8 @@ extension RemoteFolder {
         guard !page.folder.isDeleted else { throw .inTrash(id) }
         let state = FolderState(
             cursor: page.cursor, change: change, totals: totals,
-            isWritable: page.role != "viewer", serverTime: time)
+            isWritable: page.role != "viewer", serverTime: time,
+            editableItems: (page.editable ?? []).compactMap { RemoteItem.number(in: $0) })
         return (page, state)
     }
 }

@@ -12,7 +12,7 @@ extension RemoteFolder {
     ///   upload was stored.
     package func upload(
         _ file: any File, _ hashes: BlockHashes, _ attributes: FileAttributes,
-        to destination: Destination, gate: UploadGate? = nil,
+        to destination: Destination, if condition: ChangeCondition? = nil, gate: UploadGate? = nil,
         progress: TransferProgress = TransferProgress()
     ) async throws(FileClientError) -> RemoteItem {
         let (base, subject): (DriveVersion?, String) =
@@ -23,11 +23,13 @@ extension RemoteFolder {
         let upload = BlockUpload(
             client: self.client, file: file, hashes: hashes, base: base, subject: subject,
             tally: PartTally(progress), gate: gate)
-        let change = self.change("put", storing: attributes, at: destination, id: \.id)
+        var change = self.change("put", storing: attributes, at: destination, id: \.id)
+        if let condition { self.state(condition, in: &change) }
         let request = Requests.NewUpload(
             parentID: change.parentID, name: change.name, fileID: change.id,
-            ifAbsent: change.ifAbsent,
-            ifVersion: change.ifVersion, restoreGeneration: self.restoreGeneration,
+            ifAbsent: change.ifAbsent, ifVersion: change.ifVersion,
+            ifMoveKeepsReaders: change.ifMoveKeepsReaders,
+            restoreGeneration: self.restoreGeneration,
             size: hashes.sizeBytes, modifiedAt: change.modifiedAt, executable: change.executable,
             ownerOnly: change.ownerOnly)
         let fence = self.client.edges.fence

@@ -7,6 +7,8 @@ import Primitives
     /// The item number of the folder that contains the item.
     package var parent: UInt64
     package var name: String
+    /// The folders that a move of an atomic batch creates between `parent` and the item.
+    package var newFolders: [String] = []
 }
 
 /// What a drive stores about a file besides its content.
