@@ -32,6 +32,7 @@ package final class FileClient: Sendable {
     let partialFiles = Mutex<Set<String>>([])
     /// The uploads in progress that read from a pipe, by upload ID.
     let streamedUploads = Mutex<[String: MultipartUpload]>([:])
+    let interruptedUploads = InterruptedUploads()
     let edges: EdgeClient
 
     /// Creates a client. `security` is required for `https://` edges.

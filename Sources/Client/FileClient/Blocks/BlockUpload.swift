@@ -9,7 +9,8 @@ import Primitives
 /// drive lacks.
 ///
 /// The cluster identifies an unfinished upload by its content hash, so a later run resumes it
-/// without local state. Only content that matches `hashes` is ever stored.
+/// without local state. A run with another destination gets a new upload, which begins with the
+/// blocks that the first has received. Only content that matches `hashes` is ever stored.
 struct BlockUpload: PartUpload {
     /// A part's zero-based index, and the ranges of all missing parts that the base has.
     typealias Part = (index: Int, copies: CopyList)
@@ -40,6 +41,8 @@ struct BlockUpload: PartUpload {
     var copies: CopyList?
     /// The stored file, if no part was needed.
     var stored: FileDocument?
+    /// A condition that the cluster doesn't keep with the upload.
+    var ifMoveKeepsReaders: Requests.PlannedMove?
 
     var isResumable: Bool { self.gate?.isAbandoned != true }
 
@@ -51,11 +54,41 @@ struct BlockUpload: PartUpload {
     func run(_ request: Requests.NewUpload) async throws(FileClientError) -> FileDocument {
         // If the drive has the content, opening the upload stores the file.
         try await self.gate?.check()
+        let (interrupted, size) = (self.client.interruptedUploads, self.hashes.sizeBytes)
+        let key = InterruptedUploads.Key(request, contentHash: self.hashes.contentHash)
         var upload = self
-        try await upload.open(request)
-        let size = self.hashes.sizeBytes
-        self.tally.finished(keptBytes: size - upload.plan.sizeBytes(of: upload.missing))
-        return try await upload.sendParts(ofBytes: size)
+        // From now on, a run for another destination must not cancel what this one resumes.
+        let earlier = interrupted.remove(key)
+        do throws(FileClientError) {
+            try await upload.openWithinQuota(request)
+            self.tally.finished(keptBytes: size - upload.plan.sizeBytes(of: upload.missing))
+            let file = try await upload.sendParts(ofBytes: size)
+            _ = await self.cancelInterrupted()
+            return file
+        } catch {
+            if let id = upload.id.isEmpty ? earlier : upload.id { interrupted.add(id, for: key) }
+            throw error
+        }
+    }
+
+    /// Opens the upload, if necessary at the cost of the interrupted ones with the same content.
+    private mutating func openWithinQuota(
+        _ request: Requests.NewUpload
+    ) async throws(FileClientError) {
+        do { try await self.open(request) } catch {
+            guard case .refused(let refusal, _) = error,
+                refusal.status == Status.insufficientStorage.rawValue,
+                await self.cancelInterrupted()
+            else { throw error }
+            try await self.open(request)
+        }
+    }
+
+    /// Cancels this client's interrupted uploads of the content, and returns whether it had any.
+    private func cancelInterrupted() async -> Bool {
+        let ids = self.client.interruptedUploads.removeAll(of: self.hashes.contentHash)
+        for id in ids { await self.cancel(id) }
+        return !ids.isEmpty
     }
 
     /// Starts the upload, or finds the one from an earlier run.
@@ -64,12 +97,15 @@ struct BlockUpload: PartUpload {
         var request = request
         request.signedURLs = false
         request.contentHash = Hex.encode(self.hashes.contentHash)
+        self.ifMoveKeepsReaders = request.ifMoveKeepsReaders
+        // Base64 takes 43 bytes for a hash. Patches copy the blocks that aren't announced.
+        if self.base != nil || count > 1,
+            count <= min(Self.maxAnnouncedBlocks, self.client.edges.maxBodyBytes / 43)
+        {
+            request.blocks = Base64.encode(self.hashes.blocks.flatMap { $0 })
+        }
         if let base {
             request.base = .init(fileID: base.file, versionID: base.version)
-            // Base64 takes 43 bytes for a hash. Patches copy the blocks that aren't announced.
-            if count <= min(Self.maxAnnouncedBlocks, self.client.edges.maxBodyBytes / 43) {
-                request.blocks = Base64.encode(self.hashes.blocks.flatMap { $0 })
-            }
         } else {
             // With a base the default is best, because a part is kept only as a whole.
             let blocks = self.client.blocksPerRequest(of: count)
@@ -107,8 +143,9 @@ struct BlockUpload: PartUpload {
     func complete(_ files: [FileDocument?]) async throws(FileClientError) -> FileDocument {
         for case let file? in [self.stored] + files { return file }
         try await self.gate?.check()
+        let body = Requests.UploadCompletion(ifMoveKeepsReaders: self.ifMoveKeepsReaders)
         return try await self.client.objects.drives.fetch(
-            API.completeUpload(self.id, body: .init(), about: self.subject))
+            API.completeUpload(self.id, body: body, about: self.subject))
     }
 
     /// Returns the ranges of the missing parts that the base has.
@@ -130,10 +167,11 @@ struct BlockUpload: PartUpload {
         }
     }
 
-    func abort() async {
+    func abort() async { await self.cancel(self.id) }
+
+    private func cancel(_ id: String) async {
         do {
-            try await self.client.objects.drives.send(
-                API.cancelUpload(self.id, about: self.subject))
+            try await self.client.objects.drives.send(API.cancelUpload(id, about: self.subject))
         } catch {
             // The cluster deletes uploads that receive no part for a week.
         }
@@ -159,8 +197,10 @@ struct BlockUpload: PartUpload {
             check = ContentCheck(
                 contentHash: expected.contentHash, blockCount: expected.blocks.count)
         }
-        // Otherwise the last part would store the file, before `complete` has asked the gate.
-        if self.gate != nil { request.query.append(("complete", "false")) }
+        // Otherwise the last part would store the file, without the checks of `complete`.
+        if self.gate != nil || self.ifMoveKeepsReaders != nil {
+            request.query.append(("complete", "false"))
+        }
         if copies.segments(of: range, maxCopies: 1).contains(where: { $0.source != nil }) {
             do throws(FileClientError) {
                 return try await self.send(request, inRanges: range, copies, check)

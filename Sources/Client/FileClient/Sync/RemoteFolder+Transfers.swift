@@ -5,7 +5,8 @@ import Primitives
 
 extension RemoteFolder {
     /// Stores a file of any size. It sends nothing that the replaced version has, nothing if the
-    /// drive has the file, and only the rest after an interrupted call.
+    /// drive has the file, and only the rest after an interrupted call, even if that had another
+    /// destination in the drive, whose folder still exists.
     ///
     /// - Throws: `.changedWhileSent` if the file doesn't match `hashes`; `.refused` with 412 if the
     ///   destination's condition fails. After a lost response, the cause of a 412 can be that this

@@ -5,8 +5,8 @@ import ObjectAccess
 import Primitives
 
 /// Gives an upload the missing parts that the drive already has, at any position: in the upload's
-/// base, or among the `AnnouncedParts`. Their chunks get another reference, so no data is read,
-/// written or taken away.
+/// base, among the `AnnouncedParts`, or in the user's unfinished uploads of the same content. Their
+/// chunks get another reference, so no data is read, written or taken away.
 ///
 /// Declared hashes are compared only with hashes that an edge computed from those very bytes, and
 /// `KeepParts` checks that the subject may read the source.
@@ -14,6 +14,8 @@ struct PartReuse {
     /// The maximum number of commands for announced parts, each of which takes them from one file.
     /// Announcing the upload again continues with the others.
     private static let maxSources = 256
+    /// The maximum number of unfinished uploads whose blocks are examined.
+    private static let maxUnfinishedSources = 4
 
     private var upload: FileUpload
     private let name: UploadName
@@ -67,6 +69,10 @@ struct PartReuse {
         }
         // The index would lead to older versions of a damaged base, which share its chunks.
         if !self.wasRefused { try await self.keepAnnouncedParts() }
+        // With a single block, another upload has either nothing or the whole file.
+        if let blockHashes, blockHashes.count > 1, !self.upload.isComplete {
+            try await self.keepUnfinishedBlocks(blockHashes, on: loop)
+        }
         return self.upload
     }
 
@@ -167,6 +173,43 @@ struct PartReuse {
     }
 
     // MARK: Blocks
+
+    /// Stores each missing part whose blocks the user has sent to another destination, as they have
+    /// if a file is moved while it is being uploaded.
+    ///
+    /// The other upload stays as it is. It may belong to a second file with equal content, whose
+    /// client is still sending, and only the client knows.
+    private mutating func keepUnfinishedBlocks(
+        _ hashes: [[UInt8]], on loop: any EventLoop
+    ) async throws {
+        let (uploads, drive, own) = (FileUploads(self.drives), self.name.bucket, self.upload)
+        let all: [FileUpload] = try await self.drives.all(
+            FileUploadsQuery(of: self.subject.user, in: drive), limit: CatalogLimits.claimsPerDrive,
+            deadline: self.deadline)
+        let others = all.filter {
+            $0.id != own.id && $0.plan.resumeKey == own.plan.resumeKey && $0.received.count > 0
+        }
+        for other in others.sorted(by: { $0.id > $1.id }).prefix(Self.maxUnfinishedSources) {
+            let name = UploadName(bucket: drive, id: other.id)
+            guard !self.upload.isComplete,
+                var parts = try await uploads.parts(of: name, deadline: self.deadline)
+            else { continue }
+            // A part of which only a range has arrived would shift the blocks that follow it.
+            parts.keep(only: parts.kept.map(\.number).filter(other.received.contains))
+            do {
+                let reader = try await parts.read(from: self.drives.objects, on: loop)
+                let base = FileUpload.Base(other.item, version: other.id.version)
+                try await self.keepBlocks(
+                    hashes, of: FileBlocks(reader), (base, reader.head.sealedFor))
+            } catch {
+                // If it was canceled meanwhile, the client sends those parts.
+                guard try await uploads.parts(of: name, deadline: self.deadline) == nil else {
+                    throw error
+                }
+                (self.batch, self.batchChunkCount) = ([], 0)
+            }
+        }
+    }
 
     /// Stores each missing part that consists of blocks of a file.
     private mutating func keepBlocks(

@@ -28,6 +28,17 @@ import Testing
         }
     }
 
+    private static func runWithAPI(
+        _ test: @escaping @Sendable (Device, APIClient, APIClient) async throws -> Void
+    ) throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            let environment = ben.testbed.cluster.clientMachine.environment
+            try await ben.withFolder("ben") {
+                try await test(Device(root: $0, environment: environment), ada, ben)
+            }
+        }
+    }
+
     @Test func `put and get move little of an edited file, and none of a known one`() throws {
         try Self.run { device in
             try await device.write("/out/a", Self.content)
@@ -76,6 +87,70 @@ import Testing
             #expect(cost < 305_000)
             #expect(second.counts.bytesKept == Self.block && second.counts.bytesDone == 300_000)
             expectEqual(second.counts.bytesResumable, 0)
+        }
+    }
+
+    @Test(arguments: ["name", "folder", "folder's path"])
+    func `an interrupted upload resumes at another destination`(changed: String) throws {
+        try Self.runWithAPI { device, _, ben in
+            var ids: [String] = []
+            for path in ["ben/in", "ben/out"] {
+                let folder = try await ben.expect(201, "POST folders", ["path": .text(path)])
+                ids.append(folder.string("id"))
+            }
+            let numbers = try ids.map { try #require(UInt64($0.dropFirst(4), radix: 36)) }
+            var place = RemotePlace(parent: numbers[0], name: "a")
+            let file = try await device.interruptUpload(of: Self.content, to: .new(place))
+            switch changed {
+            case "name": place.name = "b"
+            case "folder": place.parent = numbers[1]
+            default: try await ben.expect(200, "PATCH files/\(ids[0])", ["path": "ben/out/in"])
+            }
+            let cost = try await device.cost {
+                _ = try await device.upload(file, Self.content, to: .new(place))
+            }
+            #expect(cost < 305_000)
+            let path = ["name": "in/b", "folder": "out/a"][changed] ?? "out/in/a"
+            expectTrue(try await ben.get("content/ben/\(path)").body == Self.content)
+            let root = try await ben.id("ben")
+            try await ben.get("files/\(root)").has(["files": .integer(1)])
+            expectEqual(try await ben.get("uploads").rows("uploads", "name"), [])
+        }
+    }
+
+    @Test func `an interrupted upload gives way if the quota can't hold the file twice`() throws {
+        try Self.runWithAPI { device, ada, ben in
+            let quota: JSONValue = ["quota_bytes": .integer(Self.content.count + 100_000)]
+            try await ada.expect(204, "PATCH drives/ben", quota)
+            let file = try await device.interruptUpload(of: Self.content, to: Device.newFile)
+            _ = try await device.upload(file, Self.content, to: Device.otherFile)
+            expectEqual(try await ben.names(in: ben.id("ben")), ["b"])
+        }
+    }
+
+    @Test func `two uploads of equal content at the same time store two files`() throws {
+        try Self.runWithAPI { device, _, ben in
+            let file = try await device.write("/a", Self.content)
+            // The second runs from start to end while the first is about to complete.
+            let checks = Mutex(0)
+            let gate = UploadGate(path: "/a") { _ in
+                let count = checks.withLock { count in
+                    count += 1
+                    return count
+                }
+                guard count == 2 else { return .present }
+                do {
+                    _ = try await device.upload(file, Self.content, to: Device.otherFile)
+                } catch { Issue.record(error) }
+                return .present
+            }
+            let first = try await device.root.upload(
+                file, BlockHashes(bytes: Self.content), FileAttributes(modifiedNanoseconds: 9),
+                to: Device.newFile, gate: gate)
+            #expect(first.place.name == "a" && first.file?.attributes.modifiedNanoseconds == 9)
+            for name in ["a", "b"] {
+                expectTrue(try await ben.get("content/ben/\(name)").body == Self.content)
+            }
         }
     }
 
@@ -135,6 +210,7 @@ import Testing
 /// The client's machine.
 private struct Device {
     static let newFile = Destination.new(RemotePlace(parent: 1, name: "a"))
+    static let otherFile = Destination.new(RemotePlace(parent: 1, name: "b"))
 
     let root: RemoteFolder
     let environment: any Environment
@@ -191,6 +267,17 @@ private struct Device {
         _ content: [UInt8], to destination: Destination = Self.newFile
     ) async throws -> (number: UInt64, version: String) {
         try await self.upload(try await self.write("/in", content), content, to: destination)
+    }
+
+    /// Sends only the first block of a file, and returns the file.
+    func interruptUpload(of content: [UInt8], to destination: Destination) async throws -> any File
+    {
+        let file = try await self.write("/a", content)
+        let failing = FailingFile(file, from: UInt64([UInt8].blockBytes))
+        await #expect(throws: FileClientError.self) {
+            try await self.upload(failing, content, to: destination)
+        }
+        return file
     }
 
     /// Uploads a file with the hashes of `content`.
