@@ -3352,7 +3352,7 @@ paths:
                   nullable: true
                   description: >-
                     The concatenated SHA-256s of the file's 4 MiB blocks, at most 65,536. A part needn't be sent if
-                    `base` has all its blocks, at any position
+                    `base` has all its blocks, at any position, or another unfinished upload of yours with this content
                 if_version: {type: string, nullable: true, description: Fail with 412 unless this is the file's version}
                 if_absent: {type: boolean, nullable: true, description: Fail with 412 if the name is taken}
                 restore_generation: {type: string, nullable: true, description: Fail with 409 `drive-restored` if the drive has another}
@@ -3769,6 +3769,13 @@ paths:
                   lock_state: {type: string, description: "Changes when anything in the folder is locked or unlocked, for which `changes` has no entry"}
                   reset: {type: boolean}
                   role: {type: string, enum: [viewer, editor, manager], description: The session's role on the folder}
+                  editable:
+                    type: array
+                    items: {type: string}
+                    description: >-
+                      On the last page for a viewer, the items below the folder that are shared with them or their
+                      teams, and that the session may edit with all their contents. It covers the first three pages
+                      of the user's shares. A new grant appears after a moment, and causes no entry in `changes`
                   has_more: {type: boolean}
                   snapshot: {type: string, description: "The snapshot that was read, if one was requested"}
                   cursor: {type: string}

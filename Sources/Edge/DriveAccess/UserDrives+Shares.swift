@@ -12,6 +12,7 @@ extension UserDrives {
     /// A query with this limit never reaches the limit for one sender, so it skips nothing.
     private static let completeLimit = CatalogLimits.unansweredSharesPerSender - 1
     private static let queriesPerPage = 11
+    private static let maxEditablePages = 3
 
     /// Returns the current shares that the user has accepted. It reads no unanswered ones.
     package func acceptedShares() async throws -> [Share] {
@@ -58,6 +59,33 @@ extension UserDrives {
     package func currentShares(of item: DriveItem) async throws -> [Share] {
         try await self.shares(of: [item]).shares.filter {
             $0.revoked == nil && $0.notice.item == item
+        }
+    }
+
+    /// Returns the items below a folder that are shared with the user or their teams, and that the
+    /// subject may edit. It examines the first `maxEditablePages` pages of the user's shares.
+    package func editableItems(below folder: DriveItem) async throws -> [DriveItem] {
+        guard self.subject.scope?.role ?? .editor >= .editor else { return [] }
+        var shared: Set<ItemNumber> = []
+        var cursor: ShareCursor?
+        for _ in 0..<Self.maxEditablePages {
+            let page = try await self.sharePage(from: cursor)
+            for notice in page.items.map(\.notice)
+            where notice.item.drive == folder.drive && notice.role ?? .viewer >= .editor {
+                shared.insert(notice.item.number)
+            }
+            cursor = page.next
+            if cursor == nil { break }
+        }
+        // The list of shares lags behind the grants, and doesn't know where an item is.
+        let items = shared.sorted().map { DriveItem($0, in: folder.drive) }
+        let found = try await self.answers(to: items.map { ItemWatchQuery($0, for: self.subject) })
+        return zip(items, found).compactMap { item, watch -> DriveItem? in
+            // An item in the trash has no name.
+            guard let watch, let state = watch.state, state.name != nil, state.role >= .editor,
+                watch.path.dropLast().contains(folder.number)
+            else { return nil }
+            return item
         }
     }
 

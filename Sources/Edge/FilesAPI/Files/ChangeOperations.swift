@@ -124,13 +124,18 @@ enum ChangeOperations {
         let (folder, fields) = (changes.folder, FileDocument.fields(of: request))
         let entries = changes.entries.map { self.describe($0, in: drive, of: folder.owner, fields) }
         let lockState = try await self.lockState(of: folder, in: drive, request)
+        var editable: [String]?
+        if folder.role == .viewer, folder.isPresent, cursor.places.isEmpty {
+            let top = DriveItem(folder.item.number, in: drive)
+            editable = try await request.userDrives.editableItems(below: top).map(\.fileID)
+        }
         return ChangesDocument(
             reset: isReset, changes: entries, cursor: cursor.cursorText,
             hasMore: !cursor.places.isEmpty,
             role: "\(folder.role)", folder: .make(folder, in: drive),
             restoreGeneration: RestoreGeneration.token(created: changes.driveCreated),
             time: ISOTime.text(request.drives.environment.wallClock),
-            snapshot: changes.snapshot.map { "\($0)" }, lockState: lockState)
+            snapshot: changes.snapshot.map { "\($0)" }, lockState: lockState, editable: editable)
     }
 
     /// Returns a digest of the locks on and below a folder, if the client asks for it. A lock

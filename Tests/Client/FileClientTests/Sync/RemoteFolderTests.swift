@@ -33,6 +33,42 @@ import Testing
         }
     }
 
+    @Test func `a viewer learns what they may edit in the folder, and a sync session can`() throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            try await ada.createTeam((ben, "viewer"))
+            let paths = ["top/drafts/a", "top/deep/b", "top/old/c", "top/read/d", "other/e"]
+            try await ada.create(paths, in: "ada")
+            var ids: [String] = []
+            for (path, role, user) in [
+                ("top", "viewer", "ben"), ("top/read", "viewer", "ben"), ("other", "editor", "ben"),
+                ("top/old", "editor", "ben"), ("top/drafts", "editor", "ben"),
+                ("top/deep/b", "editor", "crew"),
+            ] {
+                ids.append(try await ada.id("ada/\(path)"))
+                try await ada.grant(role, on: ids[ids.count - 1], to: user)
+            }
+            try await ada.request("DELETE files/\(ids[3])")
+            try await ben.wait(.seconds(5))
+            let (top, editable) = (ids[0], Set(ids[4...]))
+            let drafts = try #require(UInt64(ids[4].dropFirst(4), radix: 36))
+
+            let viewer = try await ben.signIn(["scope": ["role": "viewer", "folder": .text(top)]])
+            try await viewer.get("changes?folder=\(top)").has(["editable": []])
+            let sync = try await ben.signIn(["scope": ["role": "editor", "folder": .text(top)]])
+            try await sync.withFolder(top) { folder in
+                let state = try await RemoteTree(folder).state
+                expectEqual(state.isWritable, false)
+                expectEqual(Set(state.editableItems.map(folder.id)), editable)
+                let attributes = FileAttributes(modifiedNanoseconds: 5)
+                let results = try await folder.apply(
+                    [drafts, folder.number].map {
+                        .put(.new(RemotePlace(parent: $0, name: "new")), bytes: [1], attributes)
+                    })
+                expectEqual(results.map { (try? $0.get()) != nil }, [true, false])
+            }
+        }
+    }
+
     @Test func `a folder that moves while it is listed is completed by the next pass`() throws {
         try APIClient.run { _, ben in
             for path in ["a/1", "m/n/2", "m/n/3", "m/o"] { try await ben.create("ben/\(path)") }
