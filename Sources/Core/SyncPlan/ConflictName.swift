@@ -25,6 +25,10 @@ public enum ConflictName {
 
     /// Returns the name for a copy of `name`.
     ///
+    /// If it would be too long, the label loses the device, then the user, and then the time. Only
+    /// then is the name cut, because that destroys an encrypted one. Cryptomator's have up to 220
+    /// bytes, and it recognizes a copy by the whole name.
+    ///
     /// - Parameters:
     ///   - time: When the edit was made. The name shows it in UTC.
     ///   - number: Tells apart copies from the same minute, starting at 1.
@@ -33,14 +37,17 @@ public enum ConflictName {
     ) -> String {
         func padded(_ value: Int) -> String { value < 10 ? "0\(value)" : "\(value)" }
         let date = CalendarTime(time)
-        let author =
+        let (user, author) =
             switch origin {
-            case .local(let user, let device): "\(user) on \(device)"
-            case .remote(let user, let device): "\(user), kept by \(device)"
+            case .local(let user, let device): (user, "\(user) on \(device)")
+            case .remote(let user, let device): (user, "\(user), kept by \(device)")
             }
-        let label =
-            "conflict, \(author), \(date.year)-\(padded(date.month))-\(padded(date.day)) "
+        let when =
+            "\(date.year)-\(padded(date.month))-\(padded(date.day)) "
             + padded(date.hour) + padded(date.minute) + (number > 1 ? ", \(number)" : "")
+        let labels = ["\(author), \(when)", "\(user), \(when)", when].map { "conflict, \($0)" }
+        let freeBytes = Self.maxNameBytes - name.utf8.count - " ()".utf8.count
+        let label = labels.first { $0.utf8.count <= freeBytes } ?? "conflict, \(number)"
         return self.adding(label, to: name, isFolder: isFolder)
     }
 

@@ -42,7 +42,27 @@ struct ConflictNameTests {
     @Test func `a long name is shortened between characters`() {
         let copy = self.copy(of: String(repeating: "ü", count: 125) + ".txt")
         #expect(SyncRules.isValid(name: copy))
-        #expect(copy.hasSuffix("ü (conflict, bob on pc, 2026-12-26 1402).txt"))
+        #expect(copy == String(repeating: "ü", count: 118) + " (conflict, 1).txt")
+        #expect(ConflictName.mayBeShortened(copy))
+    }
+
+    @Test(arguments: [
+        (216, "bob on pc, 2026-12-26 1402"), (217, "bob, 2026-12-26 1402"),
+        (223, "2026-12-26 1402"), (228, "1"), (241, "1"),
+    ])
+    func `the label is shortened before the name`(sizeBytes: Int, label: String) {
+        let stem = String(repeating: "A", count: sizeBytes - 4)
+        let copy = self.copy(of: stem + ".c9r")
+        #expect(copy == "\(stem) (conflict, \(label)).c9r")
+        #expect(ConflictName.original(of: copy) == stem + ".c9r")
+    }
+
+    @Test(arguments: [220, 230, 255])
+    func `the copies of a long name differ`(sizeBytes: Int) {
+        let name = String(repeating: "A", count: sizeBytes - 4) + ".c9r"
+        let copies = (1...1_000).map { self.copy(of: name, number: $0) }
+        #expect(Set(copies).count == 1_000 && copies.allSatisfy { SyncRules.isValid(name: $0) })
+        #expect(copies.allSatisfy { ConflictName.original(of: $0) == name } == (sizeBytes < 255))
     }
 
     @Test(arguments: ["plan.odt", "plan (1).odt", "a (conflict, resolved)", "a (conflict, bob, 1"])

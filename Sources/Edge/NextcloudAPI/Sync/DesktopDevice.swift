@@ -104,9 +104,10 @@ struct DesktopDevice: SyncDevice {
         guard let located = target.located, located.item.isFolder, !target.path.names.isEmpty,
             ClientQuirks(self.request.head).matches(located, by: target.path),
             try await self.run(thatListed: located) != nil,
+            case let label = " (conflicted copy \(located.item.number))",
             let name = ItemName(
-                located.item.name.description.prefix(bytes: 200)
-                    + " (conflicted copy \(located.item.number))")
+                located.item.name.description.prefix(
+                    bytes: CatalogLimits.itemNameBytes.upperBound - label.utf8.count) + label)
         else { return target }
         try await self.request.drive(self.drive)
             .move(target.path, to: ItemPath(from: located.item.folder, [name]))

@@ -49,6 +49,21 @@ export function changesToCarry(old, {content, lastSave, time}, theirs, {saveIDs,
         : canMerge ? rebase(old.ownChanges(), changesBetween(content.text, theirs.text)) : null;
 }
 
+const maxNameBytes = 255;
+
+/**
+ * Inserts a label before the extension, and cuts the name only if the result would be too long.
+ *
+ * @param {string} name
+ * @param {string} label
+ */
+function withLabel(name, label) {
+    const [stem, suffix] = splitName(name).map(part => [...part]);
+    const joined = () => stem.join("") + label + suffix.join("");
+    while (new TextEncoder().encode(joined()).length > maxNameBytes) (stem.length > 1 ? stem : suffix).pop();
+    return joined();
+}
+
 /**
  * Saves a text beside the file, and returns the copy's name. That follows from the text, so a retry, or another editor
  * with the same text, creates no second copy.
@@ -59,8 +74,7 @@ export function changesToCarry(old, {content, lastSave, time}, theirs, {saveIDs,
  * @param {Editing.CopyOptions} options
  */
 export async function createCopy(server, content, text, options = {}) {
-    const [stem, suffix] = splitName(server.name);
-    const name = `${stem} (conflicted copy ${hash(text).slice(-10)})${suffix}`;
+    const name = withLabel(server.name, ` (conflicted copy ${hash(text).slice(-10)})`);
     const bytes = encodeDocument(content, text);
     const encoding = bytes && nameToRemember({...content, text});
     await server.create(name, bytes ?? new TextEncoder().encode(text), encoding, options);
