@@ -373,7 +373,8 @@ extension DriveRefusal {
         case .insideItself, .isRoot, .notDeleted, .isOwner, .limitReached, .noSuchLock,
             .outsideHistory, .tooManyChanges, .rewindInProgress,
             .contentMismatch, .fenced, .tooManyGrants, .tooManyLinks, .tooManyUploads,
-            .tooManyLocks, .tooManyHolders, .tooManyJobs:
+            .tooManyLocks, .tooManyHolders, .tooManyJobs, .readersAdded, .readersLost,
+            .readersAddedAndLost, .shared:
             AccessError.broken("unexpected refusal from the drive: \(self)")
         }
     }

@@ -110,8 +110,7 @@ struct AtomicSave {
         // A purge would also destroy the file's grants, links and old versions. A file that has
         // any, other than a few empty versions, is somebody's document.
         guard let file = item.file, file.isShortLived(at: tree.entry.now),
-            try !tree.isShared([item], beyond: []),
-            try !tree.entry.view.contains(Tables.linksByItem.prefix(tree.name, item.number))
+            try !tree.hasShareOrLink(item)
         else { return false }
         let versions = tree.entry.view.scan(Tables.fileVersions.prefix(tree.name, item.number))
         for _ in 0...Self.maxEmptyVersions {

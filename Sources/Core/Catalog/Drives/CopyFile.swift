@@ -21,6 +21,7 @@ import Wire
     public private(set) var precondition: ItemPrecondition = .none
     /// The details of the copy, or `nil` to keep the source's. The hashes are always kept.
     public var details: FileDetails?
+    public var plannedMove: PlannedMove?
 
     public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let entry = tree.entry
@@ -42,6 +43,7 @@ import Wire
                 || file.hasTrustedHashes
                     && $0.has(contentHash: file.details.contentHash, sha256: file.head.sha256)
         }
+        try self.plannedMove?.requireKeepsReaders(for: self.subject, in: tree)
         try tree.requireSpace(for: file.head.size, at: target)
         try entry.manifests.retain(file.head.manifest, in: self.drive)
         var head = file.head.copied(as: entry.version, at: entry.now, self.attributes)

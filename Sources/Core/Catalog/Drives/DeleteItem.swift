@@ -16,6 +16,8 @@ import Wire
     public private(set) var precondition: ItemPrecondition = .none
     /// Whether it is the original of a move to another drive. See `HistoryAllowance`.
     public private(set) var isMoved = false
+    /// Whether to refuse an item that itself has a grant or a link.
+    public var requiresUnshared = false
 
     public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let found = try tree.view.find(self.path)
@@ -24,6 +26,7 @@ import Wire
         guard self.expected.holds(for: item), self.precondition.holds(for: item) else {
             throw DriveRefusal.changed
         }
+        if self.requiresUnshared, try tree.hasShareOrLink(item) { throw DriveRefusal.shared }
         var (top, folders) = (item, found.folders)
         while self.prunesImplicitParents, let folder = folders.last, folder.isOnlyFor(top) {
             // Pruning a shared folder would take it away from those with whom it is shared.

@@ -31,6 +31,12 @@ public enum DriveRefusal: UInt8, Error, CaseIterable, WireMessage {
     case folderGone = 16
     /// The client has cancelled the request with `FenceWriter`.
     case fenced = 17
+    // A move would do this to an item's `Readers`, and a condition forbids it.
+    case readersAdded = 18
+    case readersLost = 19
+    case readersAddedAndLost = 20
+    /// An item has a grant or a link, and a condition requires that it has none.
+    case shared = 21
     /// The time of a rewind is in the future, or before `HistoryPage.earliest`.
     case outsideHistory = 136
     /// A rewind exceeds `RewindPlan.maxItems`.
@@ -105,6 +111,10 @@ extension DriveRefusal: CustomStringConvertible {
                 + "old versions"
         case .folderGone: "The destination folder was deleted. Choose a different folder"
         case .fenced: "This request's fencing token is outdated. Request a new one"
+        case .readersAdded: "The move would give somebody access"
+        case .readersLost: "The move would end somebody's access"
+        case .readersAddedAndLost: "The move would give somebody access, and end somebody's access"
+        case .shared: "This item has a share or a link"
         case .outsideHistory:
             "Choose a time whose versions are still kept, in the last 90 days, after the folder "
                 + "was created and you got access"

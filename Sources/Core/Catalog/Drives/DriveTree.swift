@@ -34,6 +34,7 @@ public final class DriveTree {
     private var hasDeletions = false
     private let folders: ChangedFolders
     private let grants: GrantCache
+    let readers: Readers
     /// The entries that are no longer the newest change of some folder. See `Tables.historyIDs`.
     private var superseded: Set<VersionID> = []
     /// The remainder of this entry's row budget for `HistoryAllowance`.
@@ -51,6 +52,7 @@ public final class DriveTree {
         self.drive = drive
         self.folders = ChangedFolders(countingAgainst: entry.meter)
         self.grants = GrantCache(entry)
+        self.readers = Readers(in: name, entry)
     }
 
     /// Creates a drive's bucket, row and root folder. The name must be unused.
@@ -88,15 +90,6 @@ public final class DriveTree {
     var subject: Subject? { (self.entry.command as? any SubjectCommand)?.subject }
 
     // MARK: Permissions
-
-    /// Returns whether the subject may act with `role` on an item.
-    ///
-    /// - Parameter items: The item's ancestors from the root down, followed by the item.
-    func allows(
-        _ role: DriveRole, to subject: Subject, on items: [Item]
-    ) throws(StoreError) -> Bool {
-        try self.view.access(of: subject, to: items)?.allows(role) ?? false
-    }
 
     /// Queues a `ShareNotice` for a recipient who gained or lost a role on an item.
     func notify(

@@ -21,6 +21,7 @@ import Wire
     /// A condition on the source. With `.absent` it must be in the trash, as for a restore. With
     /// any other condition it must not.
     public private(set) var precondition: ItemPrecondition = .none
+    public var readers: ReadersCondition?
 
     public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let source = try tree.view.find(self.source)
@@ -35,6 +36,7 @@ import Wire
         let start = self.target.start == .none ? item.folder : self.target.start
         let target = try tree.view.find(ItemPath(from: start, self.target.names))
         try self.check(target, for: item, source, tree)
+        try tree.readers.require(self.readers, from: source.folders, to: target.folders)
         if source.isPresent, self.mayBeAtomicSave,
             let outcome = try tree.atomicSave.replace(target, with: item, by: self.subject)
         {
@@ -44,9 +46,11 @@ import Wire
     }
 
     /// Whether the move may be a step of an editor's save. A client that states where it expects an
-    /// item tracks items by number, so the drive must not exchange them.
+    /// item tracks items by number, so the drive must not exchange them. Nor may content that is
+    /// moved on a condition about its readers end up in an item with shares of its own.
     private var mayBeAtomicSave: Bool {
-        if case .at = self.precondition { self.replaces } else { true }
+        guard self.readers == nil else { return false }
+        return if case .at = self.precondition { self.replaces } else { true }
     }
 
     private func check(
@@ -92,38 +96,58 @@ import Wire
         }
         let folders = try tree.createFolders(
             target.missing.dropLast(), in: above.folders + [folder], by: self.subject.user)
+        let outcome = try tree.attach(
+            item, from: source.folders, as: name, in: folders, origin: source, by: self.subject)
+        if self.mayBeAtomicSave, case .itemChanged(let moved) = outcome {
+            tree.atomicSave.noteRename(of: item, to: moved.item)
+        }
+        return outcome
+    }
+}
+
+extension DriveTree {
+    /// Puts a detached item into the last of `folders`, and audits the move.
+    ///
+    /// - Parameters:
+    ///   - above: The ancestors of the item's row.
+    ///   - origin: The item and its ancestors before the command, whose names are audited.
+    func attach(
+        _ item: Item, from above: [Item], as name: ItemName, in folders: [Item], origin: FoundPath,
+        by subject: Subject
+    ) throws(StoreError) -> DriveOutcome {
         var moved = item
         moved.folder = folders[folders.count - 1].number
         moved.name = name
         moved.state = .present
-        (moved.moved, moved.placedChange) = (tree.entry.now, tree.entry.version)
+        (moved.moved, moved.placedChange) = (self.entry.now, self.entry.version)
         // The contents keep their old change numbers. Without this mark, a walk over the changes
         // couldn't tell that all of them are new in this place.
         if item.isFolder, moved.folder != item.folder || !item.isPresent {
-            moved.arrivedChange = tree.entry.version
+            moved.arrivedChange = self.entry.version
         }
         // The item enters a shared folder. Those who get access that way must not see its earlier
         // versions, or what was deleted in it before.
-        if try tree.isShared(target.folders, beyond: source.folders) {
-            moved.shared = DriveMoment(time: tree.entry.now, change: tree.entry.version)
+        if try self.isShared(folders, beyond: above) {
+            moved.shared = DriveMoment(time: self.entry.now, change: self.entry.version)
         } else {
             // History that the former ancestors hid must stay hidden.
-            let left = source.items.filter { old in !folders.contains { $0.number == old.number } }
+            let kept = Set(folders.map(\.number))
+            let left = (above + [item]).filter { !kept.contains($0.number) }
             moved.shared = left.compactMap(\.shared).max { $0.change < $1.change }
         }
-        moved.markUpdated(by: self.subject.user, tree.entry)
-        try tree.write(moved, from: item)
-        if self.mayBeAtomicSave { tree.atomicSave.noteRename(of: item, to: moved) }
-        let marked = tree.propagate(folders, FolderDelta(of: moved, isAdded: true))
+        moved.markUpdated(by: subject.user, self.entry)
+        try self.write(moved, from: item)
+        let marked = self.propagate(folders, FolderDelta(of: moved, isAdded: true))
         let action: AuditAction =
-            !source.isPresent ? .restored : moved.folder == item.folder ? .renamed : .moved
-        if action == .renamed { tree.watch.noteRename(of: item, in: marked) }
-        if action == .restored { tree.watch.noteRepair() }
+            !origin.isPresent ? .restored : moved.folder == item.folder ? .renamed : .moved
+        if action == .renamed { self.watch.noteRename(of: item, in: marked) }
+        if action == .restored { self.watch.noteRepair() }
+        let formerName = origin.item?.name ?? item.name
         let details: AuditDetails = [
-            .previousName: name == item.name ? nil : item.name.description,
-            .previousFolder: action == .moved ? source.folders.last.map(tree.title) : nil,
-            .folder: action == .renamed ? nil : folders.last.map(tree.title),
+            .previousName: name == formerName ? nil : formerName.description,
+            .previousFolder: action == .moved ? origin.folders.last.map(self.title) : nil,
+            .folder: action == .renamed ? nil : folders.last.map(self.title),
         ]
-        return try tree.report(moved, in: marked, for: self.subject, as: action, details)
+        return try self.report(moved, in: marked, for: subject, as: action, details)
     }
 }

@@ -37,7 +37,9 @@ import Wire
     }
 
     /// - Parameter mayBeAtomicSave: Whether the file may complete an editor's save.
-    func apply(to tree: DriveTree, mayBeAtomicSave: Bool) throws -> DriveOutcome {
+    func apply(
+        to tree: DriveTree, mayBeAtomicSave: Bool, before move: PlannedMove? = nil
+    ) throws -> DriveOutcome {
         let entry = tree.entry
         // The edge used the key of an earlier drive with this name, so nobody could read the file.
         if case .object(let content) = self.content, content.sealedFor != tree.sealedFor {
@@ -54,13 +56,9 @@ import Wire
             tree.skipNumbers(for: self.path, to: free)
             found = free
         } else {
-            try tree.view.require(.editor, of: self.subject, on: found.items)
-            try found.requireStorable(
-                if: self.precondition, createsParents: self.missingFolders != .refused)
-            try found.requireSpelling(of: self.path) {
-                $0.has(contentHash: self.file.details.contentHash, sha256: self.file.sha256)
-            }
+            try self.checkEditor(at: found, in: tree)
         }
+        try move?.requireKeepsReaders(for: self.subject, in: tree)
         try self.checkLocksAndSpace(at: found, in: tree)
         let manifest: ManifestID
         var upload: Upload?
@@ -98,6 +96,15 @@ import Wire
         try entry.notifications.reportDamage(of: located.item, in: tree)
         if self.conditions != nil { located.isReplacement = found.item != nil }
         return .itemChanged(located)
+    }
+
+    private func checkEditor(at found: FoundPath, in tree: DriveTree) throws {
+        try tree.view.require(.editor, of: self.subject, on: found.items)
+        try found.requireStorable(
+            if: self.precondition, createsParents: self.missingFolders != .refused)
+        try found.requireSpelling(of: self.path) {
+            $0.has(contentHash: self.file.details.contentHash, sha256: self.file.sha256)
+        }
     }
 
     private func mayComplete(

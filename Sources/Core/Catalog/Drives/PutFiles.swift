@@ -18,6 +18,7 @@ import Wire
         public private(set) var precondition: ItemPrecondition = .none
         /// Whether the file may complete an editor's save. See `AtomicSave`.
         public var mayBeAtomicSave = false
+        public var plannedMove: PlannedMove?
 
         private var isWellFormed: Bool { self.content.allows(size: self.file.size) }
     }
@@ -97,7 +98,8 @@ import Wire
                 file.file, .object(file.content), to: file.path, in: self.drive, by: subject,
                 missingFolders: .created, precondition: file.precondition)
             let outcome = try put.withTree(in: entry) {
-                try put.apply(to: $0, mayBeAtomicSave: file.mayBeAtomicSave)
+                try put.apply(
+                    to: $0, mayBeAtomicSave: file.mayBeAtomicSave, before: file.plannedMove)
             }
             switch outcome {
             case .itemChanged(let stored):

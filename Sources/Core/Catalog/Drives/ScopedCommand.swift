@@ -21,7 +21,8 @@ extension ScopedCommand {
         case is FenceWriter: return role >= .viewer
         case is CopyFile, is CreateFolder, is DeleteItem, is MoveItem, is SetFileMetadata,
             is SetProperties, is LockItem, is UnlockItem, is KeepParts, is ExtendAllowance,
-            is RemoveCopy, is RevokeNestedShareLinks, is SaveText, is AdmitVisitor:
+            is RemoveCopy, is RevokeNestedShareLinks, is SaveText, is AdmitVisitor,
+            is RearrangeItems:
             return role >= .editor
         case is SetGrant, is CreateShareLink, is ChangeShareLink, is DeleteShareLink, is PurgeItem,
             is EmptyTrash, is DeleteFileVersions:

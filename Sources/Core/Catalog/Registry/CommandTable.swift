@@ -124,6 +124,7 @@ public enum CommandTable {
         ChangeFavorites.self,
         SetFileMetadata.self,
         MoveItem.self,
+        RearrangeItems.self,
         CopyFile.self,
         DeleteItem.self,
         PurgeItem.self,

@@ -19,6 +19,7 @@ import Wire
             "command 320 ", "query 169 ", "query 170 ", "row 158", "row 159", "spelling ",
             "shared-fingerprint ", "creating-claim ", "public-hosts ", "drive-refusal ",
             "command 290 ", "query 156 ", "query 157 ", "row 141", "row 142",
+            "command 330 ", "result 248 ", "result 249 ", "readers ",
         ],
         ClusterVersion.release02.rawValue: [
             "grantee 4 ", "encrypted-url ", "unknown-age 101 ",
@@ -55,14 +56,14 @@ import Wire
     /// The refusals that a version after the first introduced.
     static let refusals: [DriveRefusal] = [
         .spelledDifferently, .tooManyGrants, .tooManyLinks, .tooManyUploads, .tooManyLocks,
-        .tooManyHolders, .tooManyJobs,
+        .tooManyHolders, .tooManyJobs, .readersAdded, .readersLost, .readersAddedAndLost, .shared,
     ]
 
     /// The kinds of formats that nodes only send each other. All others are, or may be, stored.
     private static let wireKinds: Set<Substring> = [
         "command", "query", "result", "answer", "awaited-job", "ended-session", "folder-mode",
         "global-index", "grantee", "group-version", "named-claims", "placeholders",
-        "settings-changed", "spelling", "token-choices", "unknown-age", "user-lock",
+        "readers", "settings-changed", "spelling", "token-choices", "unknown-age", "user-lock",
     ]
 
     private static func format(_ kind: String, _ sample: [UInt8]) -> String {
@@ -136,6 +137,7 @@ import Wire
         formats.append(Self.format("folder-mode", DriveSamples.folderMode.encoded))
         formats += try Self.extendedFormats()
         formats += Self.refusals.map { Self.format("drive-refusal", $0.encoded) }
+        formats += ReadersTests.samples.map { Self.format("readers", $0.encoded) }
         formats += try RecordJobTests.extendedSamples().map { Self.format("job-fields", $0) }
         formats += try DerivedTests.extendedSamples().map { Self.format("derived", $0) }
         formats += HashStateTests.extendedSamples().map { Self.format("hash-state", $0) }

@@ -35,6 +35,21 @@ extension Grant {
 }
 
 extension DriveTree {
+    /// Returns whether the subject may act with `role` on an item.
+    ///
+    /// - Parameter items: The item's ancestors from the root down, followed by the item.
+    func allows(
+        _ role: DriveRole, to subject: Subject, on items: [Item]
+    ) throws(StoreError) -> Bool {
+        try self.view.access(of: subject, to: items)?.allows(role) ?? false
+    }
+
+    /// Returns whether the item itself has a grant or a link, of any kind.
+    func hasShareOrLink(_ item: Item) throws(StoreError) -> Bool {
+        if try self.isShared([item], beyond: []) { return true }
+        return try self.entry.view.contains(Tables.linksByItem.prefix(self.name, item.number))
+    }
+
     /// Returns whether any of `folders` that is not among `others` has a grant.
     func isShared(_ folders: [Item], beyond others: [Item]) throws(StoreError) -> Bool {
         let known = Set(others.map(\.number))

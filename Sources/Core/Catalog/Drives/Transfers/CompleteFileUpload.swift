@@ -28,6 +28,7 @@ import Wire
     @Limit(32...32) public var partListHash: [UInt8]?
     /// The file's SHA-256, if it is one part or one block.
     @Limit(32...32) public var sha256: [UInt8]?
+    public var plannedMove: PlannedMove?
 
     /// See `FileVersion.sharedBytes`.
     @Wire public struct SharedBytes: WireMessage, Equatable {
@@ -70,6 +71,7 @@ import Wire
             throw DriveRefusal.contentMismatch
         }
         let place = try upload.place(at: self.path, for: self.subject, in: tree)
+        try self.plannedMove?.requireKeepsReaders(for: self.subject, in: tree)
         let size = upload.plan.sizeBytes
         let replaced = place.item?.file?.head.version
         let sharedBytes = self.shared.flatMap { $0.version == replaced ? $0.count : nil } ?? 0

@@ -15,6 +15,8 @@ import Wire
     @Label("by") @Convertible public let subject: Subject
     public private(set) var createsParents = false
     public var base: FileUpload.Base?
+    /// It isn't stored with the upload, so `CompleteFileUpload` has its own.
+    public var plannedMove: PlannedMove?
 
     @Wire public enum Outcome: CommandOutcome {
         @Tag(98) case fileUploadOpened(FileUpload)
@@ -60,6 +62,7 @@ import Wire
         } else {
             try self.check(found, in: tree)
         }
+        try self.plannedMove?.requireKeepsReaders(for: self.subject, in: tree)
         guard let parent = found.folders.last, let name = found.item?.name ?? found.missing.last
         else { throw DriveRefusal.isRoot }
         guard self.plan.attributes.fitsDrive else { throw DriveRefusal.mediaTypeTooLong }
