@@ -176,10 +176,13 @@ final class EdgeClient: Sendable {
     /// Sends independent entries in batches whose size follows the load. Entries that are refused
     /// for overload are sent again.
     ///
-    /// - Parameter send: Fetches the request with some entries, and returns a result for each.
+    /// - Parameters:
+    ///   - isAtomic: Whether the entries must all be in one request.
+    ///   - send: Fetches the request with some entries, and returns a result for each.
     /// - Throws: The error of any batch. Earlier batches stay applied.
     func inBatches<Entry, Value>(
-        _ entries: [Entry], of request: EdgeRequest, sizeBytes: (Entry) -> Int = { _ in 0 },
+        _ entries: [Entry], of request: EdgeRequest, isAtomic: Bool = false,
+        sizeBytes: (Entry) -> Int = { _ in 0 },
         send: ([Entry], EdgeRequest) async throws(FileClientError) -> [Result<Value, EdgeRefusal>]
     ) async throws(FileClientError) -> [Result<Value, EdgeRefusal>] {
         var results = [Result<Value, EdgeRefusal>?](repeating: nil, count: entries.count)
@@ -187,11 +190,11 @@ final class EdgeClient: Sendable {
         request.isBatch = true
         while case let left = results.indices.filter({ results[$0] == nil }), !left.isEmpty {
             var freeBytes = self.maxBodyBytes
-            let batch = left.prefix(self.sizes.withLock { $0.scaled(BatchRequest.maxChanges) })
-                .prefix {
-                    freeBytes -= sizeBytes(entries[$0])
-                    return freeBytes >= 0 || $0 == left.first
-                }
+            let maxCount = self.sizes.withLock { $0.scaled(BatchRequest.maxChanges) }
+            let batch = left.prefix(isAtomic ? left.count : maxCount).prefix {
+                freeBytes -= sizeBytes(entries[$0])
+                return freeBytes >= 0 || $0 == left.first || isAtomic
+            }
             // Only one attempt is made, so that a retry can send a smaller batch.
             var once = request
             once.onlyEdge = attempts.edge

@@ -37,7 +37,12 @@ extension RemoteFolder {
         let token = fence.token
         let document: FileDocument
         do { document = try await upload.run(request) } catch {
-            if case .refused(let refusal, _) = error { fence.note(refusal, of: token) }
+            if case .refused(let refusal, _) = error {
+                if condition != nil, refusal.isUnsupported {
+                    throw .refused(.unsupported, subject: subject)
+                }
+                fence.note(refusal, of: token)
+            }
             // A request that was cut off may still store the file.
             if Task.isCancelled { fence.hasUnknownOutcome = true }
             throw error
