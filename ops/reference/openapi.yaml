@@ -1657,6 +1657,13 @@ paths:
         only its own change. Consecutive changes with the same action run concurrently; otherwise changes run in order.
         All restores run together with the first one, folders before their contents. `delete-permanently` is sensitive,
         and fails with 403 without a recent sign-in.
+
+
+        An item's *readers* are the recipients and links of the folders above it, except those that may only upload.
+        Shares count even if they aren't accepted, and a team differs from its members. A failed condition on readers is
+        412 `readers-added`, `readers-lost` or `readers-added-and-lost`, whichever the move would do. It is the last of
+        these if the folders have too many recipients to compare. Until an upgrade from 0.3.0 is confirmed, a change with
+        `if_readers`, `if_move_keeps_readers` or `if_unshared`, and every change of an atomic batch, fails with 501.
       requestBody:
         required: true
         content:
@@ -1665,6 +1672,18 @@ paths:
               type: object
               required: [changes]
               properties:
+                atomic:
+                  type: boolean
+                  nullable: true
+                  description: >
+                    Apply all changes at once, or none. They must be `move` (with `parent_id` and `name`, without
+                    `replace`) and `delete`, of different items in one drive. Conditions, permissions and locks are checked
+                    against the state before, and `if_readers` compares that with the state after. Items may take the names
+                    of those that are moved or deleted, and a deleted folder loses the items that move out of it. Each
+                    change that is at fault gets its own refusal, and the others 409 `not-applied`. A move into a folder that
+                    the batch deletes is 409 `folder-gone`. Every change fails with 409 `too-many` if the batch is too large for
+                    one command, which holds 1,000 renames with names of about 35 bytes, and fewer with longer names or in
+                    very deep folders
                 restore_generation: {type: string, nullable: true, description: "The drive's `restore_generation`. If it has changed, the request is rejected with 409 `drive-restored`"}
                 changes:
                   type: array
@@ -1685,6 +1704,14 @@ paths:
                       parent_id: {type: string, nullable: true, description: "The destination's folder. For `move` and `copy`, it must be in the same drive"}
                       name: {type: string, nullable: true, description: "The name at the destination, even if it is unchanged"}
                       path: {type: string, nullable: true, description: "The destination, instead of parent_id and name"}
+                      new_folders:
+                        type: array
+                        nullable: true
+                        maxItems: 63
+                        items: {type: string}
+                        description: >
+                          For `move` in an atomic batch: the nested folders to create between `parent_id` and the item. The
+                          first one's name must be free, or be freed by the batch. Several moves may name the same new folders
                       target_id: {type: string, nullable: true, description: "For `copy`: a file that gets a new version, instead of parent_id and name"}
                       version_id: {type: string, nullable: true, description: "For `copy`: the version to copy, instead of the current one"}
                       replace: {type: boolean, nullable: true, description: "For `move` and `copy`: store the content as a new version of an existing file at the destination"}
@@ -1697,6 +1724,15 @@ paths:
                       if_absent: {type: boolean, nullable: true, description: "For `put` and `copy`: the destination must not exist"}
                       if_version: {type: string, nullable: true, description: "The `version_id` that the file, or a copy's destination, must have. Unlike an ETag, it survives a move"}
                       if_change: {type: string, nullable: true, description: "The `change` that the item must have, so nothing in a folder has changed. Use only one of if_absent, if_version and if_change"}
+                      if_readers:
+                        type: string
+                        nullable: true
+                        enum: [same, none-added]
+                        description: >
+                          For `move` without `replace`: it must add no readers, and with `same` also lose none. This is
+                          checked after the other conditions
+                      if_move_keeps_readers: {$ref: "#/components/schemas/PlannedMove"}
+                      if_unshared: {type: boolean, nullable: true, description: "For `delete`: fail with 412 `shared` if the item itself has a share or a link"}
                       if_at:
                         type: object
                         nullable: true
@@ -3355,6 +3391,7 @@ paths:
                     `base` has all its blocks, at any position, or another unfinished upload of yours with this content
                 if_version: {type: string, nullable: true, description: Fail with 412 unless this is the file's version}
                 if_absent: {type: boolean, nullable: true, description: Fail with 412 if the name is taken}
+                if_move_keeps_readers: {$ref: "#/components/schemas/PlannedMove"}
                 restore_generation: {type: string, nullable: true, description: Fail with 409 `drive-restored` if the drive has another}
                 signed_urls:
                   type: boolean
@@ -3456,8 +3493,8 @@ paths:
     post:
       summary: Complete an upload whose parts have all arrived
       description: >
-        This is needed only if the last part returned an error, because the folder was deleted (`folder-gone`) or the
-        name was taken.
+        This is needed only if the parts were sent with `complete=false`, or the last one returned an error because the
+        folder was deleted (`folder-gone`) or the name was taken.
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}}
       requestBody:
@@ -3469,6 +3506,7 @@ paths:
                 path: {type: string, nullable: true, description: A new path in the same drive}
                 parent_id: {type: string, nullable: true, description: "A new folder, instead of path"}
                 name: {type: string, nullable: true, description: A new name in that folder}
+                if_move_keeps_readers: {$ref: "#/components/schemas/PlannedMove"}
       responses:
         "200": {$ref: "#/components/responses/File"}
         default: {$ref: "#/components/responses/Problem"}
@@ -4448,6 +4486,18 @@ components:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
   schemas:
+    PlannedMove:
+      type: object
+      nullable: true
+      required: [id, parent_id]
+      description: >
+        A condition on storing a file by `put`, `copy` or an upload: moving the item `id` into the folder `parent_id` would
+        lose no readers (see `POST /v1/batch`). Otherwise the request fails with 412 `readers-lost` or
+        `readers-added-and-lost`, or as that move would if you may not make it. An upload doesn't remember the condition, so
+        send its parts with `complete=false`, and state it again when you complete it
+      properties:
+        id: {type: string}
+        parent_id: {type: string}
     Webhook:
       type: object
       required: [id, host, url, folder_id, path, created_by, created_at, status, detail, deliveries]

@@ -180,13 +180,22 @@ package struct DriveHandle {
     @discardableResult
     package func move(
         _ source: ItemPath, to target: ItemPath, createsParents: Bool = false,
-        replaces: Bool = false, precondition: ItemPrecondition = .none, mayRestore: Bool = false
+        replaces: Bool = false, precondition: ItemPrecondition = .none,
+        readers: ReadersCondition? = nil, mayRestore: Bool = false
     ) async throws -> LocatedItem {
         let precondition = precondition == .none && !mayRestore ? .present : precondition
         return try await self.change(
             MoveItem(
                 source, to: target, in: self.name, by: self.subject,
-                createsParents: createsParents, replaces: replaces, precondition: precondition))
+                createsParents: createsParents, replaces: replaces, precondition: precondition,
+                readers: readers))
+    }
+
+    /// Moves and deletes items all at once, or not at all.
+    package func rearrange(
+        _ changes: [RearrangeItems.Change]
+    ) async throws -> RearrangeItems.Outcome {
+        try await self.submit(RearrangeItems(changes, in: self.name, by: self.subject))
     }
 
     /// Copies a file within the drive, without moving any bytes.
@@ -200,22 +209,24 @@ package struct DriveHandle {
     package func copyFile(
         _ source: ItemPath, version: VersionID? = nil, to target: ItemPath,
         createsParents: Bool = false, details: FileDetails? = nil,
-        precondition: ItemPrecondition = .none
+        precondition: ItemPrecondition = .none, before plannedMove: PlannedMove? = nil
     ) async throws -> LocatedItem {
         var copy = CopyFile(
             source, version: version, to: target, in: self.name, by: self.subject,
             missingFolders: createsParents ? .created : .refused, precondition: precondition)
-        copy.details = details
+        (copy.details, copy.plannedMove) = (details, plannedMove)
         return try await self.change(copy)
     }
 
     /// Moves an item to the trash.
     @discardableResult
     package func delete(
-        _ path: ItemPath, precondition: ItemPrecondition = .none
+        _ path: ItemPath, precondition: ItemPrecondition = .none, requiresUnshared: Bool = false
     ) async throws -> LocatedItem {
         try await self.change(
-            DeleteItem(path, in: self.name, by: self.subject, precondition: precondition))
+            DeleteItem(
+                path, in: self.name, by: self.subject, precondition: precondition,
+                requiresUnshared: requiresUnshared))
     }
 
     /// Restores a deleted item to its former folder, or to the nearest ancestor that still exists.

@@ -22,7 +22,7 @@ enum RequestValue {
     private static let maxEntries: [String: Int] = [
         "changes": 1_000, "files": 1_000, "ids": Inbox.maxEntries, "to": QueueMail.maxRecipients,
         "chunks": Int(CatalogLimits.partsPerUpload), "parts": Int(CatalogLimits.partsPerUpload),
-        "items": CatalogLimits.itemsPerSelection,
+        "items": CatalogLimits.itemsPerSelection, "new_folders": CatalogLimits.itemDepth - 1,
         "included": PhotoFolders.maxCount, "excluded": PhotoFolders.maxCount,
         "shared_with": CatalogLimits.grantsPerItem, "users": CatalogLimits.grantsPerItem,
     ]

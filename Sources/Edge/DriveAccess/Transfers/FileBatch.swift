@@ -23,6 +23,7 @@ package struct FileBatch: Sendable {
         package var precondition = ItemPrecondition.none
         /// See `PutFiles.File.mayBeAtomicSave`.
         package var mayBeAtomicSave = false
+        package var plannedMove: PlannedMove?
 
         package init(_ bytes: [UInt8], to path: ItemPath) {
             self.path = path
@@ -278,7 +279,7 @@ extension DriveAccess {
                 new.checksums += file.checksums
                 return PutFiles.File(
                     new, row.content(in: bucket), to: file.path, precondition: file.precondition,
-                    mayBeAtomicSave: file.mayBeAtomicSave)
+                    mayBeAtomicSave: file.mayBeAtomicSave, plannedMove: file.plannedMove)
             }
         }
     }

@@ -21,6 +21,8 @@ package struct FileUploads: Sendable {
     let drives: DriveAccess
     /// Whether the last part to arrive completes its upload.
     package var completesWithLastPart = true
+    /// A condition on opening and on completing a planned upload.
+    package var plannedMove: PlannedMove?
 
     package init(_ drives: DriveAccess) { self.drives = drives }
 
@@ -42,7 +44,7 @@ package struct FileUploads: Sendable {
         plan.details.hashState = .sound
         var open = OpenFileUpload(
             plan, to: path, in: drive, by: subject, createsParents: createsParents)
-        open.base = base
+        (open.base, open.plannedMove) = (base, self.plannedMove)
         switch try await self.drives.submit(open, deadline: deadline) {
         case .fileUploadOpened(let upload): return upload
         case .driveRefused(let refusal): throw refusal
@@ -410,7 +412,7 @@ package struct FileUploads: Sendable {
             name.id, try parts.table(), revision: parts.revision, etag: file.etag,
             contentHash: file.details.contentHash, checksums: file.checksums, to: path,
             in: name.bucket, by: subject)
-        complete.blocks = spanning
+        (complete.blocks, complete.plannedMove) = (spanning, self.plannedMove)
         complete.partListHash = file.details.partListHash
         // A small file records no hash of its parts, but the group must still see a wrong one.
         let listed = SHA256.hash(parts.kept.compactMap(\.sha256).flatMap { $0 })

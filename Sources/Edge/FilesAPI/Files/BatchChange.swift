@@ -26,7 +26,7 @@ struct BatchChange: Sendable {
             case .put: ["id", "size"] + place + attributes
             case .createFolder: place
             case .setAttributes: ["id", "encoding"] + attributes
-            case .move: ["id", "target_id", "replace"] + place
+            case .move: ["id", "target_id", "replace", "new_folders"] + place
             case .copy: ["id", "target_id", "replace", "version_id"] + place + attributes
             case .delete, .restore, .purge: ["id"]
             }
@@ -46,15 +46,24 @@ struct BatchChange: Sendable {
     let replaces: Bool
     /// The condition on the target of a copy, or else on `path`.
     private(set) var precondition = ItemPrecondition.none
+    private(set) var readers: ReadersCondition?
+    private(set) var plannedMove: PlannedMove?
+    private(set) var requiresUnshared = false
     /// The content of a `put`.
     var content: [UInt8] = []
 
+    /// Whether the change needs `FilesRequest.requireReadersFields`.
+    var hasReadersField: Bool {
+        self.readers != nil || self.plannedMove != nil || self.requiresUnshared
+    }
+
     /// - Throws: 400 if the change is malformed.
-    init(_ change: Requests.Change) throws {
+    init(_ change: Requests.Change, isAtomic: Bool) throws {
         guard let verb = Verb(rawValue: change.action) else {
             let verbs = Verb.allCases.map(\.rawValue).joined(separator: ", ")
             throw Refusal.invalid("action", "action must be one of \(verbs)")
         }
+        try Self.check(change, verb, isAtomic: isAtomic)
         let fields = verb.fields
         // Refuse a field that this action would ignore, or the client would believe that it had
         // taken effect. `precondition(in:)` checks the `if_` fields.
@@ -73,6 +82,7 @@ struct BatchChange: Sendable {
         self.details = try Self.details(in: change)
         self.replaces = change.replace == true
         self.precondition = try self.precondition(in: change)
+        try self.readReadersFields(in: change)
         if verb == .setAttributes, self.details == nil {
             throw Refusal.invalid(
                 "changes", "Specify modified_at, executable, owner_only or encoding")
@@ -84,7 +94,41 @@ struct BatchChange: Sendable {
                 "parent_id", "A batch can't move or copy to another drive. Send a separate request")
         }
         self.target = target.path
+        if let names = change.newFolders {
+            let folders = try names.map { try ItemName($0, field: "new_folders") }
+            self.target = ItemPath(from: target.path.start, folders + target.path.names)
+        }
         self.version = try change.versionID.map(VersionOperations.id)
+    }
+
+    /// Refuses what only an atomic batch can have, or what only another batch can.
+    private static func check(_ change: Requests.Change, _ verb: Verb, isAtomic: Bool) throws {
+        guard isAtomic else {
+            return try RequestValue.refuse(change.newFolders, "new_folders", "without atomic")
+        }
+        guard verb == .move || verb == .delete else {
+            throw Refusal.invalid("action", "In an atomic batch, action must be move or delete")
+        }
+        try RequestValue.refuse(change.path, "path", "in an atomic batch")
+        try RequestValue.refuse(change.targetID, "target_id", "in an atomic batch")
+        try RequestValue.refuse(change.replace, "replace", "in an atomic batch")
+    }
+
+    private mutating func readReadersFields(in change: Requests.Change) throws {
+        let reason = "with \(self.verb.rawValue)"
+        if self.verb != .move { try RequestValue.refuse(change.ifReaders, "if_readers", reason) }
+        if self.verb != .delete {
+            try RequestValue.refuse(change.ifUnshared, "if_unshared", reason)
+        }
+        if self.verb != .put, self.verb != .copy {
+            try RequestValue.refuse(change.ifMoveKeepsReaders, "if_move_keeps_readers", reason)
+        }
+        // The file that is replaced may have shares of its own.
+        if self.replaces { try RequestValue.refuse(change.ifReaders, "if_readers", "with replace") }
+        let drive = self.drive
+        self.readers = try change.ifReaders.map { try ReadersCondition(field: $0) }
+        self.plannedMove = try change.ifMoveKeepsReaders.map { try PlannedMove($0, in: drive) }
+        self.requiresUnshared = change.ifUnshared == true
     }
 
     private static func details(in change: Requests.Change) throws -> FileDetails? {

@@ -19,6 +19,7 @@ struct BatchOperations: Sendable {
     private static let changesPerStep = 128
     private static let maxFreeBytes = 1 << 20
 
+    private typealias Parsed = Result<BatchChange, any Error>
     private typealias Outcome = Result<BatchDocument.Change, any Error>
 
     private let drives: DriveAccess
@@ -26,11 +27,15 @@ struct BatchOperations: Sendable {
     private let loop: any EventLoop
     private var deadline: Instant
 
-    /// Applies the changes, each of which succeeds or fails independently. If one is malformed,
-    /// none is applied.
+    private static let notApplied = Refusal(
+        .conflict, code: "not-applied", "Another change of this atomic batch was refused")
+
+    /// Applies the changes, each of which succeeds or fails independently unless the batch is
+    /// atomic. If one is malformed, none is applied.
     static func run(_ request: FilesRequest) async throws -> BatchDocument {
         let sender = LiveSubject(try request.subject, request.drives)
-        let parsed = try await self.changes(of: request)
+        let (read, isAtomic) = try await self.changes(of: request)
+        let parsed = await self.refusingUnsupported(read, isAtomic: isAtomic, request)
         let loop = request.exchange.loop
         let deadline = loop.now + Self.timeout
         // The client chooses how long the body takes, and may have lost access meanwhile.
@@ -39,7 +44,14 @@ struct BatchOperations: Sendable {
         let changes = parsed.compactMap {
             if case .success(let change) = $0 { change } else { nil }
         }
-        var outcomes = await batch.perform(changes, by: sender)[...]
+        var outcomes: ArraySlice<Outcome>
+        if !isAtomic {
+            outcomes = await batch.perform(changes, by: sender)[...]
+        } else if changes.count == parsed.count {
+            outcomes = try await batch.performAtomically(changes)[...]
+        } else {
+            outcomes = ArraySlice(repeating: .failure(Self.notApplied), count: changes.count)
+        }
         let results = parsed.map { change -> EntryResult<BatchDocument.Change> in
             switch change.flatMap({ _ in outcomes.removeFirst() }) {
             case .success(let outcome): .success(outcome)
@@ -49,19 +61,35 @@ struct BatchOperations: Sendable {
         return BatchDocument(results: results)
     }
 
+    /// Fails the changes that need a cluster version which the cluster doesn't have yet.
+    private static func refusingUnsupported(
+        _ changes: [Parsed], isAtomic: Bool, _ request: FilesRequest
+    ) async -> [Parsed] {
+        let needsVersion = changes.map { change -> Bool in
+            guard case .success(let change) = change else { return isAtomic }
+            return isAtomic || change.hasReadersField
+        }
+        guard needsVersion.contains(true) else { return changes }
+        do { try await request.requireReadersFields() } catch {
+            return zip(changes, needsVersion).map { $1 ? .failure(error) : $0 }
+        }
+        return changes
+    }
+
     /// Reads the body. An invalid name fails only its own change, since names come from users.
     private static func changes(
         of request: FilesRequest
-    ) async throws -> [Result<BatchChange, any Error>] {
+    ) async throws -> (changes: [Parsed], isAtomic: Bool) {
         let body = try await BatchBody(of: request)
         let (members, restoreGeneration) = (body.document.changes, body.document.restoreGeneration)
-        let parse: @Sendable () -> [Result<BatchChange, any Error>] = {
-            members.map { member in Result { try BatchChange(member) } }
+        let isAtomic = body.document.atomic == true
+        let parse: @Sendable () -> [Parsed] = {
+            members.map { member in Result { try BatchChange(member, isAtomic: isAtomic) } }
         }
         let results =
             members.count > Self.maxChangesOnLoop
             ? await request.drives.environment.blocking(.compute, parse) : parse()
-        var changes: [Result<BatchChange, any Error>] = []
+        var changes: [Parsed] = []
         var sizes: [Int] = []
         var checkedDrive: BucketName?
         for (member, result) in zip(members, results) {
@@ -78,21 +106,34 @@ struct BatchOperations: Sendable {
                 checkedDrive = change.drive
                 changes.append(.success(change))
             } catch {
-                // A name that is missing or out of place is the client's mistake, not a user's.
-                let field = Refusal(of: error).field ?? ""
-                guard field == (member.path == nil ? "name" : "path"),
-                    member.path ?? member.name != nil,
-                    BatchChange.Verb(rawValue: member.action)?.fields.contains(field) == true
-                else { throw error }
+                guard self.isInvalidName(error, in: member, isAtomic: isAtomic) else { throw error }
                 changes.append(.failure(error))
             }
         }
-        return zip(changes, try body.contents(ofSizes: sizes)).map { parsed, content in
+        let contents = try body.contents(ofSizes: sizes)
+        let filled = zip(changes, contents).map { parsed, content -> Parsed in
             parsed.map { change in
                 var change = change
                 change.content = content
                 return change
             }
+        }
+        return (filled, isAtomic)
+    }
+
+    /// A name that is missing or out of place is the client's mistake, not a user's.
+    private static func isInvalidName(
+        _ error: any Error, in change: Requests.Change, isAtomic: Bool
+    ) -> Bool {
+        let field = Refusal(of: error).field ?? ""
+        guard BatchChange.Verb(rawValue: change.action)?.fields.contains(field) == true else {
+            return false
+        }
+        return switch field {
+        case "name": change.name != nil && change.path == nil
+        case "path": change.path != nil && !isAtomic
+        case "new_folders": isAtomic
+        default: false
         }
     }
 
@@ -103,6 +144,43 @@ struct BatchOperations: Sendable {
                 "size", "size must be a number from 0 to \(FileBatch.largestFileBytes)")
         }
         return Int(size)
+    }
+
+    /// Applies moves and deletions with one command.
+    ///
+    /// - Throws: 400 if they are in several drives, or name an item twice.
+    private func performAtomically(_ changes: [BatchChange]) async throws -> [Outcome] {
+        guard let drive = changes.first?.drive else { return [] }
+        guard changes.allSatisfy({ $0.drive == drive }),
+            Set(changes.map(\.path.start)).count == changes.count
+        else {
+            throw Refusal.invalid("id", "An atomic batch must change different items of one drive")
+        }
+        let steps = changes.map { change in
+            RearrangeItems.Change(
+                change.path.start, to: change.verb == .move ? change.target : nil,
+                precondition: change.precondition, readers: change.readers,
+                requiresUnshared: change.requiresUnshared)
+        }
+        do {
+            if changes.count > Self.changesPerStep {
+                try await TenantContext.current.memory?.reserve(
+                    .max, for: .response, by: self.deadline)
+            }
+            let handle = self.drives.drive(drive, for: self.subject, deadline: self.deadline)
+            switch try await handle.rearrange(steps) {
+            case .itemsRearranged(let items):
+                return items.map { .success(Self.describe($0, in: drive)) }
+            case .changesRefused(let refusals):
+                return changes.indices.map { index -> Outcome in
+                    .failure(refusals[UInt16(index)].map { Refusal(of: $0) } ?? Self.notApplied)
+                }
+            }
+        } catch AccessError.exceedsLimit {
+            return changes.map { _ in .failure(DriveRefusal.limitReached) }
+        } catch {
+            return changes.map { _ in .failure(error) }
+        }
     }
 
     /// Runs consecutive changes with the same action concurrently, and these groups in order. All
@@ -180,7 +258,7 @@ struct BatchOperations: Sendable {
         let files = changes.map { change in
             var file = FileBatch.File(change.content, to: change.path)
             file.details = change.details ?? FileDetails()
-            file.precondition = change.precondition
+            (file.precondition, file.plannedMove) = (change.precondition, change.plannedMove)
             return file
         }
         let results = await self.drives.store(
@@ -222,16 +300,20 @@ struct BatchOperations: Sendable {
                 change.details ?? FileDetails(), of: path, precondition: precondition)
         case .move:
             return try await drive.move(
-                path, to: change.target, replaces: change.replaces, precondition: precondition)
+                path, to: change.target, replaces: change.replaces, precondition: precondition,
+                readers: change.readers)
         case .copy:
             // A copy replaces a file only if the client asks for that, or names the file's state.
             let needsFreeName = precondition == .none && !change.replaces
             do {
                 return try await drive.copyFile(
                     path, version: change.version, to: change.target, details: change.details,
-                    precondition: needsFreeName ? .absent : precondition)
+                    precondition: needsFreeName ? .absent : precondition, before: change.plannedMove
+                )
             } catch DriveRefusal.changed where needsFreeName { throw DriveRefusal.nameTaken }
-        case .delete: return try await drive.delete(path, precondition: precondition)
+        case .delete:
+            return try await drive.delete(
+                path, precondition: precondition, requiresUnshared: change.requiresUnshared)
         case .purge: return try await drive.purge(path.start)
         }
     }

@@ -31,7 +31,10 @@ enum UploadOperations {
         wanted.plan.details.compression = try request.declaredCompression(body.compression)
         let (target, subject) = (wanted.target, try request.subject)
         try await request.checkRestoreGeneration(wanted.restoreGeneration, of: target.drive)
-        let (uploads, loop) = (request.uploads, request.exchange.loop)
+        var uploads = request.uploads
+        uploads.plannedMove = try await request.plannedMove(
+            body.ifMoveKeepsReaders, in: target.drive)
+        let loop = request.exchange.loop
         let (upload, file) = try await request.perform(as: .editor, on: target) {
             try await uploads.open(
                 wanted.plan, partHashes: wanted.partHashes, blockHashes: wanted.blockHashes,
@@ -357,7 +360,10 @@ enum UploadOperations {
             }
             path = target.path
         }
-        let file = try await request.uploads.complete(
+        var uploads = request.uploads
+        uploads.plannedMove = try await request.plannedMove(
+            body.ifMoveKeepsReaders, in: name.bucket)
+        let file = try await uploads.complete(
             upload, name, to: path, by: subject, on: request.exchange.loop,
             deadline: request.deadline)
         return FileOperations.document(file, in: name.bucket, request)
