@@ -372,7 +372,7 @@ let package = Package(
                 "APIDocuments", "APITesting", "Backup", "Catalog", "ClusterClient", "Cryptography",
                 "Delta", "Export", "FileClient", "Formats", "HTTPSyntax", "Health", "IORuntime",
                 "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives",
-                "SimulatedRuntime", "Simulation", "SyncAgent", "Telemetry",
+                "SimulatedRuntime", "Simulation", "SyncAgent", "SyncPlan", "Telemetry",
             ], path: "Sources/Testing/Workloads"),
         .executableTarget(
             name: "holdfast-bench",
@@ -675,7 +675,7 @@ let package = Package(
             dependencies: [
                 "APITesting", "Catalog", "FileClient", "Formats", "IORuntime", "MetaNode",
                 "ObjectAccess", "Primitives", "SimulatedRuntime", "Simulation", "StoreNode",
-                "SyncAgent", "Telemetry", "TestSupport", "Workloads",
+                "SyncAgent", "SyncPlan", "Telemetry", "TestSupport", "Workloads",
             ], path: "Tests/Client/SyncAgentTests"),
         .testTarget(
             name: "BackupTests",

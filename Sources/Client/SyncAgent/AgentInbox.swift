@@ -27,9 +27,8 @@ struct InboxContents: Sendable {
 
     /// Moves what a round can handle without the feed to `other`.
     mutating func moveIndependent(to other: inout InboxContents) {
-        // A confirmation that waited would also cover what later rounds find.
         other.requests.uploads += exchange(&self.requests.uploads, with: [])
-        other.requests.decision = self.requests.decision.take() ?? other.requests.decision
+        other.requests.answers.merge(exchange(&self.requests.answers, with: [:])) { $1 }
         other.askedAt = [other.askedAt, self.askedAt.take()].compactMap { $0 }.max()
         other.queries += exchange(&self.queries, with: [])
         other.events += exchange(&self.events, with: [])
@@ -54,6 +53,7 @@ final class AgentInbox: Sendable {
         var status = SyncStatus()
         var transfers: [(id: EntryID, file: SyncStatus.Transfer, progress: TransferProgress)] = []
         var isCancelled = false
+        var isWaitingForServer = false
         var excludedPaths: [String]?
         var pass = Pass.first
         /// Whether a notification from the server is held back until the requested pass ends.
@@ -122,6 +122,12 @@ final class AgentInbox: Sendable {
         set { self.state.withLock { $0.isCancelled = newValue } }
     }
 
+    /// Whether the run can begin no round until the server has answered.
+    var isWaitingForServer: Bool {
+        get { self.state.withLock { $0.isWaitingForServer } }
+        set { self.state.withLock { $0.isWaitingForServer = newValue } }
+    }
+
     /// Replaces the excluded paths of the options once a folder has moved.
     var excludedPaths: [String]? {
         get { self.state.withLock { $0.excludedPaths } }
@@ -173,7 +179,7 @@ final class AgentInbox: Sendable {
     /// Publishes the error that ended a run, and drops what was meant for that run.
     func stop(with error: SyncError) {
         self.state.withLock { state in
-            state.arrivals = InboxContents()
+            state.arrivals = InboxContents(events: state.arrivals.events)
             state.status.state = .stopped(error)
             (state.pass, state.defersRemoteChange) = (.complete, false)
         }

@@ -6,8 +6,8 @@ import SyncPlan
 
 /// Syncs a folder from opening its state until the first error. It is the shell of a `RunCore`.
 final class AgentRun {
-    /// The minimum time between two batches of folder events.
-    private static let eventInterval = Duration.milliseconds(5)
+    /// The delays while no edge answers. The network may return at any moment.
+    private static let offlineDelays = Backoff(from: .milliseconds(250), upTo: .seconds(4))
 
     private let setup: SyncContext
     private let engine: SharedEngine
@@ -20,7 +20,11 @@ final class AgentRun {
     private var jobs: [EntryID: SpawnedTask] = [:]
 
     /// Performs a run. Returns `nil` when a single pass is complete, and otherwise what ended it.
-    static func run(_ setup: SyncContext, isContinuous: Bool) async -> SyncError? {
+    ///
+    /// - Parameter awaitsServer: Whether to keep watching the folder while no edge answers.
+    static func run(_ setup: SyncContext, isContinuous: Bool, awaitsServer: Bool = false) async
+        -> SyncError?
+    {
         setup.inbox.isCancelled = false
         return await withTaskCancellationHandler {
             let engine: SharedEngine
@@ -29,8 +33,9 @@ final class AgentRun {
             } catch { return await Self.repair(after: error, setup) }
             let error = await withDiscardingTaskGroup { group -> SyncError? in
                 defer { group.cancelAll() }
+                if isContinuous { FolderMonitor(setup: setup, engine: engine).start(in: &group) }
                 do throws(SyncError) {
-                    let feed = try await RemoteFeed.connect(setup, engine)
+                    let feed = try await Self.connect(setup, engine, awaitsServer: awaitsServer)
                     let agentRun = AgentRun(setup, engine, feed, isContinuous: isContinuous)
                     defer { agentRun.remoteWatcher?.close() }
                     try await agentRun.loop(&group)
@@ -43,6 +48,24 @@ final class AgentRun {
             return await Self.repair(after: error, setup)
         } onCancel: {
             setup.inbox.isCancelled = true
+        }
+    }
+
+    private static func connect(_ setup: SyncContext, _ engine: SharedEngine, awaitsServer: Bool)
+        async throws(SyncError) -> RemoteFeed
+    {
+        var delays = Self.offlineDelays
+        setup.inbox.isWaitingForServer = true
+        defer { setup.inbox.isWaitingForServer = false }
+        while true {
+            do { return try await RemoteFeed.connect(setup, engine) } catch {
+                guard awaitsServer, error.isOffline else { throw error }
+                setup.inbox.stop(with: error)
+            }
+            try await engine.run { (engine) throws(SyncError) in try engine.checkMounted() }
+            do { try await setup.loop.sleep(for: delays.next()) } catch {
+                throw .remote(.cancelled)
+            }
         }
     }
 
@@ -74,7 +97,6 @@ final class AgentRun {
 
     private func loop(_ group: inout DiscardingTaskGroup) async throws(SyncError) {
         let (inbox, environment) = (self.setup.inbox, self.setup.environment)
-        self.watchFolder(&group)
         while !Task.isCancelled {
             var arrivals = inbox.take()
             if arrivals.hasRemoteChanged {
@@ -118,7 +140,8 @@ final class AgentRun {
         let results = arrivals.results
         // The rounds read `self.feed` meanwhile.
         var feed = self.feed
-        defer { self.feed = feed }
+        self.setup.inbox.isWaitingForServer = true
+        defer { (self.feed, self.setup.inbox.isWaitingForServer) = (feed, false) }
         // The callback can throw only a client error, so a round's own error is passed around it.
         var failure: SyncError?
         do throws(SyncError) {
@@ -204,17 +227,6 @@ final class AgentRun {
         else { return false }
         try await self.engine.run { (engine) throws(SyncError) in try engine.check(digest) }
         return true
-    }
-
-    private func watchFolder(_ group: inout DiscardingTaskGroup) {
-        guard let watcher = self.engine.watcher else { return }
-        let (setup, interval) = (self.setup, Self.eventInterval)
-        group.addTask {
-            while case let events = await watcher.next(), !events.isEmpty {
-                setup.inbox.post { $0.events += events }
-                try? await setup.loop.sleep(for: interval)
-            }
-        }
     }
 
     /// Wakes the loop when the server reports a change, or after `feedInterval` in case it

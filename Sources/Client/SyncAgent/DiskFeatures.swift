@@ -9,6 +9,9 @@ struct DiskFeatures {
     let hasPermissions: Bool
     /// Whether a file's stamp shows a write even if the program restores the modification time.
     let hasChangeTimes: Bool
+    /// Whether an inode identifies a file. Without a birth time, its number may have been reused.
+    /// File systems without permissions make up the numbers, and reuse them after a remount.
+    let trustsInodes: Bool
     /// Whether a write through a memory mapping can leave all times unchanged, as on tmpfs.
     let hidesMappedWrites: Bool
     /// Whether the umask makes the folders that the agent creates owner-only.
@@ -34,6 +37,7 @@ struct DiskFeatures {
         try tree.setModified(StatePath.clock, nanoseconds: now / 2)
         let status = try tree.status(StatePath.clock)
         self.hasChangeTimes = status?.changedNanoseconds != status?.modifiedNanoseconds
+        self.trustsInodes = self.hasPermissions && status?.identity.createdNanoseconds != 0
         self.createsPrivateFolders =
             try tree.status(Array(StatePath.temporary.utf8))?.isOwnerOnly == true
         self.hidesMappedWrites = try tree.hidesMappedWrites(probing: StatePath.clock)

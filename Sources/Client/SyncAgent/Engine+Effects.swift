@@ -29,20 +29,19 @@ extension Engine {
         case .cancel(let id, let isAbandoned): self.cancel(id, isAbandoned: isAbandoned)
         case .relocate(let id, let path): self.gates[id]?.relocate(to: path)
         case .logSent(let intent): self.logSent(intent)
-        case .reportHiddenChange(let path, let recheck): self.reportHiddenChange(path, recheck)
         case .removeDownload(let id):
             // If this fails, the next full scan removes the file.
             do { try folder.tree.remove(StatePath.download(id)) } catch {}
         case .repairLayout:
             guard !folder.hasLayout else { break }
             do { try LocalFolder.repairLayout(folder.tree, setup) } catch {}
-        case .allowUpload(let path): folder.former.rules.confirm(path)
+        case .allowUpload(let path): self.allowUpload(of: path)
         case .dismiss(let error): self.scanner.dismiss(error)
-        case .acceptHidden: folder.former.rules.acceptHidden()
+        case .acceptHidden: self.acceptHidden()
         case .pruneFormerRules: self.pruneFormerRules()
-        case .waiveTrashLimit: folder.trashLimit.isWaived = true
+        case .waiveTrashLimit(let ids): folder.trashLimit.waived.formUnion(ids)
         case .restoreTrashLimit:
-            folder.trashLimit.isWaived = false
+            folder.trashLimit.waived = []
             folder.trashLimit.forgetAnswers(keepsDenials: true)
         case .expireTrash: try onFolder(self.expireTrash)
         case .reviewTrash: return self.reviewTrash()
@@ -117,7 +116,7 @@ extension Engine {
             self.scratch.actions[intent.entry.id].map { JobItem(intent: intent, action: $0) }
         }
         invariant(items.count == intents.count, "the core starts only what has been prepared")
-        if items.count == 1, case .upload(_, _, _, let gate) = items[0].action {
+        if items.count == 1, case .upload(_, _, _, let gate, _) = items[0].action {
             self.gates[items[0].entry.id] = gate
         }
         self.scratch.jobs.append(Job(lane: lane, items: items))
@@ -167,7 +166,7 @@ extension Engine {
         try self.scanner.scan { self.setup.inbox.isCancelled }
         // If the disk was unmounted during the scan, every file looks deleted. That result must
         // never be committed.
-        try Self.checkMounted(self.folder.tree, self.setup)
+        try self.checkMounted()
         let hasUnsynced = try onFolder { () throws(FileError) in
             guard self.trees.position.wasRevoked else { return false }
             return try self.folder.tree.status(Array(SyncCore.unsynced.utf8)) != nil
@@ -175,50 +174,5 @@ extension Engine {
         return ScanResult(
             fullDuration: isFull ? self.now - start : nil, hasRules: hasRules,
             hasUnsynced: hasUnsynced)
-    }
-
-    /// Reads the ignore file if it may have changed, unless an editor is in the middle of a save.
-    /// Returns whether the rules are current.
-    private func reloadRules() throws(FileError) -> Bool {
-        let (tree, path) = (self.folder.tree, Array(SyncRules.ignoreFile.utf8))
-        let status = try tree.status(path)
-        let entry = self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .local)
-        let isUnhashed = entry != nil && entry?.local?.content?.hash == nil
-        guard self.ignoreFile != .some(status) || isUnhashed || self.scanner.willScanAll else {
-            return true
-        }
-        var patterns: [UInt8] = []
-        let remote = self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote)
-        // The lookups ignore case, so they also find a file that was renamed to another case.
-        let isRenamed = entry?.local.map { $0.place.name != SyncRules.ignoreFile } == true
-        let isBeingSaved =
-            status == nil ? remote?.localStamp != nil && !isRenamed : tree.isOpenForWriting(path)
-        // Half a file, or none, would mean fewer rules, and ignored files would be uploaded.
-        if isBeingSaved, self.ignoreFile != nil { return false }
-        if status?.kind == .file {
-            do {
-                let file = try tree.open(path, .read)
-                defer { file.close() }
-                patterns = try file.read(IgnoreRules.maxTextBytes, at: 0)
-            } catch .notFound { return false }
-        }
-        self.ignoreFile = .some(status)
-        let rules = SyncRules(patterns: patterns, excludedPaths: self.setup.excludedPaths)
-        guard rules != self.trees.rules else { return true }
-        self.core.observe(.rulesChanged(rules))
-        self.scanner.mark(.root, .subtree)
-        return true
-    }
-
-    private func pruneFormerRules() {
-        self.folder.former.rules.prune(under: self.trees.rules) { path in
-            [Side.local, .remote].contains { side in
-                path.splitBytes(separator: "/").reduce(EntryID?.some(.root)) { folder, name in
-                    folder.flatMap {
-                        self.trees.entry(at: Place($0, String(name)), on: side)?.id
-                    }
-                } != nil
-            }
-        }
     }
 }

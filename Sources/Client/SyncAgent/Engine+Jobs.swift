@@ -12,7 +12,10 @@ extension Engine {
     /// Builds the request for an intent, and checks that the folder can take its result.
     func prepare(_ intent: Intent) throws(ItemError) {
         let (entry, operation) = (intent.entry, intent.operation)
-        guard let action = self.action(for: intent) else { throw .tooDeep }
+        guard var action = self.action(for: intent) else { throw .tooDeep }
+        if case .change(let change) = action {
+            action = .change(self.conditions(of: intent).reduce(change) { .only($0, if: $1) })
+        }
         if operation == .download(keepsLocal: false), entry.local != nil {
             // The file that is replaced goes to the local trash.
             try self.folder.trashLimit.admit(entry)
@@ -103,7 +106,7 @@ extension Engine {
                 stamp, base: base.flatMap { self.trees.path(of: $0.id, on: .local) },
                 folder: Array(folder.utf8))
         case .move(_, let target):
-            return self.remotePlace(target).map {
+            return self.remotePlace(target, createsFolders: true).map {
                 .change(.move(stamp.number, from: place, to: $0))
             }
         case .delete:
@@ -149,14 +152,40 @@ extension Engine {
             await setup.environment.blocking(.disk) { tree.presence(ofFile: Array(path.utf8)) }
         }
         return .upload(
-            destination, attributes, hashes?.contentHash == content.hash ? hashes : nil, gate)
+            destination, attributes, hashes?.contentHash == content.hash ? hashes : nil, gate,
+            if: self.conditions(of: intent).first)
     }
 
-    func remotePlace(_ place: Place) -> RemotePlace? {
-        let parent =
-            place.parent == .root
-            ? self.trees.position.number : self.trees[place.parent]?.remoteStamp?.number
-        return parent.map { RemotePlace(parent: $0, name: place.name) }
+    private func conditions(of intent: Intent) -> [ChangeCondition] {
+        // No item has the number zero, so the server refuses a condition that names it.
+        intent.conditions.map { condition in
+            switch condition {
+            case .sameReaders: .sameReaders
+            case .noNewReaders: .noNewReaders
+            case .unchanged: .unchanged(since: intent.entry.remoteStamp?.change ?? .zero)
+            case .keepsReaders(let item, let folder):
+                .keepsReaders(
+                    moving: self.number(of: item) ?? 0, into: self.number(of: folder) ?? 0)
+            case .unshared: .unshared
+            }
+        }
+    }
+
+    /// - Parameter createsFolders: Whether the request creates the folders that the server lacks.
+    func remotePlace(_ place: Place, createsFolders: Bool = false) -> RemotePlace? {
+        var (parent, newFolders) = (place.parent, [String]())
+        while createsFolders, self.trees[parent]?.remote == nil,
+            let folder = self.trees[parent]?.local?.place
+        {
+            (parent, newFolders) = (folder.parent, [folder.name] + newFolders)
+        }
+        return self.number(of: parent).map {
+            RemotePlace(parent: $0, name: place.name, newFolders: newFolders)
+        }
+    }
+
+    private func number(of id: EntryID) -> UInt64? {
+        id == .root ? self.trees.position.number : self.trees[id]?.remoteStamp?.number
     }
 }
 

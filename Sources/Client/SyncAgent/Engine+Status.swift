@@ -19,7 +19,7 @@ extension Engine {
             // Nothing explains why the sides differ, so list the unsettled (*open*) entries as
             // waiting. A *leftover* is a folder kept only for its ignored files, and has nothing to
             // sync.
-            if self.status.problemCount == 0, self.status.heldDeletions == 0 {
+            if self.status.problemCount == 0, self.status.questions.isEmpty {
                 for id in self.trees.openIDs where self.trees[id]?.isLeftover == false {
                     self.addProblem(self.core.path(of: id), .waiting)
                 }
@@ -35,19 +35,30 @@ extension Engine {
         self.status.problemCount = 0
         self.core.forEachProblem { _, path, error in self.addProblem(path(), error) }
         self.status.ignoredCount = self.scanner.ignored.values.reduce(0) { $0 + $1.count }
-        self.status.notices = self.folder.trash.massChanges.map(\.notice) + self.hiddenChanges
+        self.status.notices = self.folder.trash.massChanges.map(\.notice)
+        for change in self.trees.agenda.hiddenChanges {
+            let error = ItemError.hiddenChange(isCorrupt: change.isCorrupt)
+            self.status.notices.append(
+                .init(path: change.path, code: error.code, message: error.message))
+        }
         let copies = self.trees.conflictCopies
         self.status.conflictCount = copies.count
         self.status.conflicts = copies.suffix(SyncStatus.maxListed)
             .compactMap { self.trees.path(of: $0, on: .local) }
-        // The count includes every held item, but a held folder stands for its contents in the
-        // list.
-        let held = self.core.heldDeletions
-        self.status.heldDeletions = held.count
-        self.status.heldPaths =
-            held
-            .filter { !held.contains(self.trees[$0]?.remote?.place.parent ?? .root) }
-            .sorted().prefix(SyncStatus.maxListed).map(self.core.path(of:))
+        self.status.questions = self.trees.agenda.openQuestions.map(self.describe)
+    }
+
+    private func describe(_ question: Question) -> SyncStatus.Question {
+        // The count includes every item, but a folder stands for its contents in the list.
+        let all = Set(question.items)
+        let topmost = question.items.lazy.filter {
+            !all.contains(self.trees[$0]?.remote?.place.parent ?? .root)
+        }
+        let paths = Array(topmost.prefix(SyncStatus.maxListed)).map(self.core.path(of:))
+        return SyncStatus.Question(
+            id: question.id, kind: question.kind, path: self.core.path(of: question.subject),
+            items: paths + question.paths.prefix(SyncStatus.maxListed),
+            itemCount: all.count + question.paths.count)
     }
 
     private func addProblem(_ path: @autoclosure () -> String, _ error: ItemError) {
@@ -58,13 +69,6 @@ extension Engine {
         guard self.status.problems.count < SyncStatus.maxListed || !isListed else { return }
         self.status.problems.append(
             SyncStatus.Problem(path: path(), code: error.code, message: error.message))
-    }
-
-    func reportHiddenChange(_ path: String, _ recheck: Recheck) {
-        let error = ItemError.hiddenChange(recheck)
-        self.hiddenChanges =
-            self.hiddenChanges.filter { $0.path != path }.suffix(SyncStatus.maxListed - 1)
-            + [SyncStatus.Problem(path: path, code: error.code, message: error.message)]
     }
 
     func logSent(_ intent: Intent) {

@@ -51,9 +51,8 @@ final class Engine {
     var blockHashes: [EntryID: BlockHashes] = [:]
     /// The gates of the running uploads of single files.
     var gates: [EntryID: UploadGate] = [:]
-    /// The last files whose content has changed without a trace, since the start or the last
-    /// comparison of all contents.
-    var hiddenChanges: [SyncStatus.Problem] = []
+    /// The error of a scan between two rounds, after which the engine must be closed.
+    private(set) var failure: SyncError?
     var status = SyncStatus()
     /// Whether events report every change of the folder.
     var isWatching: Bool { self.scanner.isWatching && self.folder.features.isLocal }
@@ -101,6 +100,7 @@ final class Engine {
         let options = SyncCore.Options(
             isContinuous: isContinuous, hasChangeTimes: self.folder.features.hasChangeTimes,
             hasPermissions: self.folder.features.hasPermissions,
+            trustsInodes: self.folder.features.trustsInodes,
             createsPrivateFolders: self.folder.features.createsPrivateFolders,
             isInGroup: setup.group != nil, isShare: setup.isShare)
         self.core = SyncCore(
@@ -121,7 +121,7 @@ final class Engine {
 
     /// Runs one round. After an error the engine must be closed.
     func advance(_ round: RoundInput) throws(SyncError) -> RoundResult {
-        try Self.checkMounted(self.folder.tree, self.setup)
+        try self.checkMounted()
         self.folder.trashLimit.measure(freeBytes: try onFolder(self.folder.tree.freeBytes))
         let (arrivals, (upload, download)) = (round.arrivals, round.transferLimits)
         var input = SyncRound(
@@ -130,7 +130,6 @@ final class Engine {
             feedAsOf: arrivals.feedAsOf, upload: (upload.requestsInFlight, upload.requestBytes),
             download: (download.requestsInFlight, download.requestBytes))
         if let pull = round.pull { input.feed = try self.feedPass(pull) }
-        if arrivals.requests.comparesContents { self.hiddenChanges = [] }
         self.forwardToGroup(arrivals.events)
         self.scratch.events = arrivals.events
         defer { self.scratch = Scratch() }
@@ -141,6 +140,18 @@ final class Engine {
             jobs: self.scratch.jobs, canceled: self.scratch.canceled,
             questions: self.scratch.questions, status: self.status,
             progress: self.core.progress)
+    }
+
+    /// Brings the local tree up to date while no round can begin.
+    func scan(_ events: [FolderEvent]) {
+        guard self.failure == nil, !events.isEmpty || self.scanner.isDirty else { return }
+        self.forwardToGroup(events)
+        self.scratch.events = events
+        defer { self.scratch = Scratch() }
+        do throws(SyncError) {
+            try self.checkMounted()
+            try self.run(.eventsArrived)
+        } catch { self.failure = error }
     }
 
     /// Takes an input through the core, and then all stages that it has caused.
@@ -188,7 +199,7 @@ final class Engine {
             update: pull.update, position: position,
             totals: (totals.files, totals.folders, totals.bytes), isWritable: pull.state.isWritable,
             serverTime: pull.state.serverTime, device: try onFolder(self.deviceName),
-            excludedPaths: self.setup.excludedPaths)
+            excludedPaths: self.setup.excludedPaths, editableItems: pull.state.editableItems)
     }
 
     /// Compares the remote tree with the server's digest of it.
@@ -222,7 +233,10 @@ final class Engine {
 
     // MARK: Opening
 
-    static func checkMounted(_ tree: any FolderTree, _ setup: SyncContext) throws(SyncError) {
+    func checkMounted() throws(SyncError) { try Self.checkMounted(self.folder.tree, self.setup) }
+
+    private static func checkMounted(_ tree: any FolderTree, _ setup: SyncContext) throws(SyncError)
+    {
         let state = Array(SyncRules.stateFolder.utf8)
         guard tree.isInPlace(), !setup.isShare || tree.shareID(of: []) == setup.options.remotePath,
             try onFolder({ () throws(FileError) in try tree.status(state) })?.kind == .directory

@@ -48,8 +48,9 @@ extension Engine {
             guard problem == nil, isInside(id) else { return }
             problem = (found() == path ? "" : "\(found()): ") + error.message
         }
-        if self.core.heldDeletions.contains(where: isInside) {
-            problem = SyncReport.heldText(self.status.heldDeletions)
+        for (question, shown) in zip(self.trees.agenda.openQuestions, self.status.questions)
+        where question.items.contains(where: isInside) {
+            problem = shown.text
         }
         if let problem { return FileState(.notSynced, reason: problem) }
         if self.trees[target]?.isLeftover == true { return FileState(.ignored) }

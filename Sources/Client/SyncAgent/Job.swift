@@ -10,7 +10,7 @@ import SyncPlan
         case listVersions(RemoteStamp)
         case change(RemoteChange)
         /// The hashes are known unless the agent has restarted since it hashed the file.
-        case upload(Destination, FileAttributes, BlockHashes?, UploadGate)
+        case upload(Destination, FileAttributes, BlockHashes?, UploadGate, if: ChangeCondition?)
         /// `base` is the path of a local file that may have parts of the content, and `folder`
         /// that of the local folder that the file is for.
         case download(RemoteStamp, base: String?, folder: [UInt8])

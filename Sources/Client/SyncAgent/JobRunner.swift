@@ -26,6 +26,7 @@ struct JobRunner: Sendable {
                 .fetch where self.exceedsRequest(job, .download), .upload, .download, .downloadHuge:
                 outcomes = [.success(try await self.transfer(job.items[0]))]
             case .send: outcomes = try await self.send(job.items)
+            case .atomic: outcomes = try await self.send(job.items, isAtomic: true)
             case .fetch: outcomes = try await self.fetch(job.items)
             }
         } catch { outcomes = job.items.map { _ in .failure(error) } }
@@ -138,14 +139,14 @@ struct JobRunner: Sendable {
 
     // MARK: Batches
 
-    private func send(_ items: [JobItem]) async throws -> Outcomes {
+    private func send(_ items: [JobItem], isAtomic: Bool = false) async throws -> Outcomes {
         let prepared = await self.setup.environment.blocking(.compute) {
             items.map { work in Result { try self.change(for: work) } }
         }
         let changes = prepared.compactMap {
             if case .success(let change) = $0 { change } else { nil }
         }
-        var results = (changes.isEmpty ? [] : try await self.remote.apply(changes)).makeIterator()
+        var results = try await self.remote.apply(changes, isAtomic: isAtomic).makeIterator()
         return prepared.map { change in
             Result {
                 _ = try change.get()
@@ -157,14 +158,16 @@ struct JobRunner: Sendable {
 
     private func change(for work: JobItem) throws -> RemoteChange {
         if case .change(let change) = work.action { return change }
-        guard case .upload(let destination, let attributes, _, _) = work.action else {
+        guard case .upload(let destination, let attributes, _, _, let condition) = work.action
+        else {
             throw ItemError.changed
         }
         let bytes = try self.read(work)
         guard BlockHashes(bytes: bytes).contentHash == work.entry.local?.content?.hash else {
             throw ItemError.changed
         }
-        return .put(destination, bytes: bytes, attributes)
+        let put = RemoteChange.put(destination, bytes: bytes, attributes)
+        return condition.map { .only(put, if: $0) } ?? put
     }
 
     private func fetch(_ items: [JobItem]) async throws -> Outcomes {
@@ -223,7 +226,7 @@ struct JobRunner: Sendable {
                     of: stamp.number, ours: ours, base: base, baseVersions: baseVersions))
         case .download(let stamp, let base, let folder):
             return try await self.download(work, stamp, base: base, into: folder)
-        case .upload(let destination, let attributes, let known, let gate):
+        case .upload(let destination, let attributes, let known, let gate, let condition):
             return try await self.reading(work) { file in
                 var hashes = known
                 if hashes == nil { hashes = try await BlockHashes.of(file, self.setup.environment) }
@@ -233,7 +236,7 @@ struct JobRunner: Sendable {
                 return try await self.setup.inbox.showing(work, isUpload: true) { progress in
                     .sent(
                         try await self.remote.upload(
-                            file, hashes, attributes, to: destination, gate: gate,
+                            file, hashes, attributes, to: destination, if: condition, gate: gate,
                             progress: progress))
                 }
             }

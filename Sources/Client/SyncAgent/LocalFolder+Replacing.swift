@@ -219,7 +219,7 @@ extension LocalFolder {
             let state = try self.state(of: path, status, among: states, entry)
             if try self.hasHiddenEdit(path, status, in: state, among: states, entry) {
                 let origin = entry.flatMap { self.trees.path(of: $0.id, on: .local) } ?? text
-                self.log(.notice("\(origin): \(ItemError.hiddenChange(.suspicious).message)"))
+                self.log(.notice("\(origin): it has changed without a trace, so it is kept"))
                 return try self.giveBack(path, status, of: entry)
             }
             if states.contains(state) {

@@ -94,20 +94,6 @@ final class LocalFolder {
         } catch { return true }
     }
 
-    /// Keeps the current rules as former ones if the agent is about to change the ignore file.
-    func willChange(_ path: String) throws(FileError) {
-        if FoldedName.of(path).elementsEqual(SyncRules.ignoreFile.utf8) {
-            self.former.rules.add(.init(self.trees.rules))
-            self.unscanned.append(Place(.root, path))
-        }
-        try self.former.save()
-    }
-
-    /// Another user can plant a file at a formerly ignored path, and wait for it to be overwritten.
-    func checkNotFormerlyIgnored(_ entry: SyncEntry, at path: String) throws(ItemError) {
-        if self.former.rules.ignores(path, isFolder: entry.isFolder) { throw .noLongerIgnored }
-    }
-
     func didChange(_ path: [UInt8]) { self.unflushed.append(path) }
 
     /// Makes all changes durable, so that a power failure can't make them look like the user's.
@@ -144,13 +130,9 @@ final class LocalFolder {
 
     func move(_ entry: SyncEntry, to place: Place, isAside: Bool) throws(ItemError) {
         let (from, to) = (try self.path(of: entry), try self.path(to: place))
-        // Under another name, an edit that is held would be uploaded.
-        try self.checkNotFormerlyIgnored(entry, at: from)
-        if entry.isFolder { self.former.rules.move(from, to: to, under: self.trees.rules) }
-        let isConflict = isAside && !self.trees.isReturning(entry.id)
-        if place.parent != entry.local?.place.parent,
-            isConflict || (Planner.isTemporary(name: place.name) && self.isInPrivateFolder(entry))
-        {
+        try self.willMove(entry, from: from, to: to)
+        let isConflict = isAside && ConflictName.original(of: place.name) != nil
+        if isConflict, place.parent != entry.local?.place.parent {
             self.keepPrivate(Array(from.utf8), isFolder: entry.isFolder)
         }
         do {
@@ -166,14 +148,9 @@ final class LocalFolder {
         self.log(isConflict ? .conflict(from, copy: to) : .moved(from, to: to, isLocal: true))
     }
 
-    private func isInPrivateFolder(_ entry: SyncEntry) -> Bool {
-        sequence(first: entry) { $0.local.flatMap { self.trees[$0.place.parent] } }.dropFirst()
-            .prefix(SyncTrees.maxDepth).contains { $0.local?.attributes.isOwnerOnly == true }
-    }
-
     /// Denies others access to an item that leaves a folder whose mode may have done so, although
-    /// no user has put it there: a conflict copy from `.git`, or an item with a temporary place.
-    /// That fails for links, other users' files, and on disks without permissions.
+    /// no user has put it there: a conflict copy from `.git`. That fails for links, other users'
+    /// files, and on disks without permissions.
     func keepPrivate(_ path: [UInt8], isFolder: Bool) {
         do { try isFolder ? self.tree.makePrivate(path) : self.tree.setOwnerOnly(path, true) } catch
         {}
@@ -202,14 +179,6 @@ final class LocalFolder {
         guard self.isOnlyMetadata(items, in: path) else { return false }
         for item in items { try self.trash.take("\(path)/\(item.text)") }
         return try self.tree.removeFolder(Array(path.utf8))
-    }
-
-    /// Returns whether the items of a folder are all ignored files such as `.DS_Store`.
-    func isOnlyMetadata(_ items: [FolderEntry], in folder: String) -> Bool {
-        items.allSatisfy {
-            $0.status.kind == .file && SyncRules.isFolderMetadata($0.text)
-                && self.trees.rules.ignores("\(folder)/\($0.text)", isFolder: false)
-        }
     }
 
     /// Throws if a download couldn't be installed now. It would be repeated at every retry.

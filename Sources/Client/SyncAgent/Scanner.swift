@@ -65,6 +65,8 @@ final class Scanner {
     /// The missing folders by their former parent and name.
     var missingFolders: [EntryID: [String: EntryID]] = [:]
     var hasMovedFolder = false
+    /// The inodes that synced entries had before this scan found a save.
+    var replacedInodes: Set<UInt64> = []
     /// The names that events report as written, by folder.
     var written: [EntryID: Set<[UInt8]>] = [:]
     /// Whether this scan has skipped a folder or missed an item, which may have moved into one.
@@ -144,7 +146,7 @@ final class Scanner {
         self.removeDetached()
         self.noteUnreadable()
         if exchange(&self.mayHaveMisplaced, with: false) { self.findMisplaced() }
-        (self.missingFolders, self.written) = ([:], [:])
+        (self.missingFolders, self.written, self.replacedInodes) = ([:], [:], [])
         // What is left stays marked, so that `isDirty` shows that the scan is incomplete.
         for (id, scope) in self.work + Self.ordered(self.stalled) + (self.undecided ?? [])
         where id == .root || self.trees.path(of: id, on: .local) != nil {

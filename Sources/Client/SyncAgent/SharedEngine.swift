@@ -32,7 +32,23 @@ final class SharedEngine: Sendable {
         _ work: @escaping @Sendable (Engine) throws(SyncError) -> Value
     ) async throws(SyncError) -> Value {
         try await self.environment.blocking(.metadata) { () throws(SyncError) in
-            try self.engine.withLock { (engine) throws(SyncError) in try work(engine) }
+            try self.engine.withLock { (engine) throws(SyncError) in
+                if let failure = engine.failure { throw failure }
+                return try work(engine)
+            }
+        }
+    }
+
+    /// Scans what the inbox's events name. An error ends the run at its next round.
+    func scan(for inbox: AgentInbox) async {
+        await self.environment.blocking(.metadata) {
+            self.engine.withLock { engine in
+                // With the lock held, the round that follows the wait is still to come.
+                guard inbox.isWaitingForServer else { return }
+                var events: [FolderEvent] = []
+                inbox.post { events = exchange(&$0.events, with: []) }
+                engine.scan(events)
+            }
         }
     }
 

@@ -18,8 +18,6 @@ import SyncPlan
 /// The caller must make sure that only one agent runs per folder.
 package final class SyncAgent: Sendable {
     private static let retryDelays = Backoff(from: .milliseconds(250), upTo: .seconds(15))
-    /// The longest delay while no edge answers, since the network may return at any moment.
-    private static let maxOfflineDelay = Duration.seconds(4)
     /// How often `runOnce` starts over because its state is outdated.
     private static let maxRestarts = 2
     private static let queryTimeout = Duration.seconds(3)
@@ -53,7 +51,8 @@ package final class SyncAgent: Sendable {
         var reported: SyncError?
         while !Task.isCancelled {
             let start = self.setup.environment.now
-            let error = await AgentRun.run(self.setup, isContinuous: true)
+            let error = await AgentRun.run(
+                self.setup, isContinuous: true, awaitsServer: reported?.isOffline == true)
             guard let error, !Task.isCancelled else { return }
             // A run that lasted this long was working, so its error is a new failure: retry soon,
             // and log it even if it equals the last one.
@@ -67,9 +66,7 @@ package final class SyncAgent: Sendable {
                 // A new state would get in the way of a removal that is in progress.
                 do { try await self.setup.loop.sleep(for: SyncCore.shareQuietPeriod) } catch {}
             }
-            if case .remote(.retriesExhausted(_, _, _, nil, _)) = error {
-                delays.shorten(to: Self.maxOfflineDelay)
-            }
+            if error.isOffline { delays = Self.retryDelays }
             // A question that no run has taken would end every wait at once. It will be repeated.
             self.setup.inbox.post { $0.askedAt = nil }
             await self.setup.inbox.wait(atMost: delays.next())
@@ -111,21 +108,19 @@ package final class SyncAgent: Sendable {
         return await answer.receive(on: loop, by: loop.now + Self.queryTimeout)
     }
 
-    /// Lets through what is held: a large number of deletions, changes for which the local
-    /// trash has no space, and moves of folders with unsynced items. Also accepts another user's
-    /// ignore patterns. A `path` limits that to the drive or share that it is in.
-    package func confirm(at path: String = "") {
-        self.request(at: path) { requests, _ in requests.decision = .confirm }
+    /// Answers one of the status's questions. An ID that is no longer open has no effect.
+    package func answer(_ id: String, _ answer: Question.Answer) {
+        self.request(at: "") { requests, _ in requests.answers[id] = answer }
+    }
+
+    /// Removes the notices about hidden changes.
+    package func dismissNotices() {
+        self.request(at: "") { requests, _ in requests.dismisses = true }
     }
 
     /// Uploads the formerly ignored files at or below `path`, which is relative to the folder.
     package func confirmUpload(_ path: String) {
         self.request(at: path) { $0.uploads.append($1) }
-    }
-
-    /// Downloads the files whose deletion is held again.
-    package func restoreDeletions(at path: String = "") {
-        self.request(at: path) { requests, _ in requests.decision = .restore }
     }
 
     /// Scans the whole folder, retries what has failed, and compares a digest of the tree with the

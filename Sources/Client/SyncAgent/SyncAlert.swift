@@ -20,19 +20,18 @@ package struct SyncAlert: Equatable, Sendable {
     static func all(in status: SyncStatus) -> [SyncAlert] {
         var alerts = status.notices.map {
             Self(
-                title: $0.code.hasBytePrefix("hidden-")
-                    ? "A file may be corrupted" : "Files were removed or replaced", body: $0.text,
+                title: Self.noticeTitles[$0.code] ?? "Files were removed or replaced",
+                body: $0.text,
                 subjects: [$0.id ?? "\($0.code) \($0.path)"])
         }
         if case .stopped(let error) = status.state, let title = Self.title(of: error) {
             alerts.append(Self(title: title, body: "\(error)"))
         }
-        if status.heldDeletions > 0 {
-            let body = SyncReport.heldText(status.heldDeletions)
+        for question in status.questions {
             alerts.append(
                 Self(
-                    title: "Deletions need your confirmation", body: body,
-                    subjects: status.heldPaths, count: status.heldDeletions))
+                    title: Self.title(of: question.kind), body: question.text,
+                    subjects: [question.id]))
         }
         if let newest = status.conflicts.last {
             let more = status.conflictCount > 1 ? " and \(status.conflictCount - 1) more" : ""
@@ -55,12 +54,22 @@ package struct SyncAlert: Equatable, Sendable {
     private static let problemTitles = [
         "quota-exceeded": "The drive is full", "trash-full": "The drive is full",
         ItemError.diskFull.code: "The disk is full",
-        ItemError.localTrashFull.code: "The local trash is full",
-        ItemError.newlyIgnored.code: "Some of your files aren't synced",
-        ItemError.noLongerIgnored.code: "Some of your files aren't synced",
-        ItemError.unsyncedContents.code: "A move needs your confirmation",
         ItemError.endedShare.code: "A shared folder is no longer synced",
     ]
+
+    private static let noticeTitles = [
+        ItemError.hiddenChange(isCorrupt: true).code: "A file may be corrupted",
+        ItemError.hiddenChange(isCorrupt: false).code: "A file has changed without a trace",
+    ]
+
+    private static func title(of kind: Question.Kind) -> String {
+        switch kind {
+        case .deletions: "Deletions need your confirmation"
+        case .move, .replace: "A move needs your confirmation"
+        case .upload, .ignore: "Some of your files aren't synced"
+        case .trash: "The local trash is full"
+        }
+    }
 
     /// Returns `nil` for an error that usually ends by itself, such as a lost connection.
     private static func title(of error: SyncError) -> String? {

@@ -23,6 +23,11 @@ package enum SyncError: Error, Equatable, Sendable {
     case remote(FileClientError)
     case file(FileError)
     case state(StoreError)
+
+    /// Whether no edge could be reached.
+    var isOffline: Bool {
+        if case .remote(.retriesExhausted(_, _, _, nil, _)) = self { true } else { false }
+    }
 }
 
 extension SyncError: CustomStringConvertible {

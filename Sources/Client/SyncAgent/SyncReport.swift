@@ -40,6 +40,8 @@ package struct SyncReport: Codable, Equatable, Sendable {
     package let conflictCount: Int
     package let heldDeletions: Int
     package let heldPaths: [String]
+    /// A report that release 0.3.0 has saved has none.
+    package let questions: [SyncStatus.Question]?
     package let notices: [SyncStatus.Problem]
     package let ignoredCount: Int
     /// The last changes, newest first.
@@ -80,6 +82,7 @@ package struct SyncReport: Codable, Equatable, Sendable {
         self.conflictCount = status.conflictCount
         self.heldDeletions = status.heldDeletions
         self.heldPaths = status.heldPaths
+        self.questions = status.questions
         self.notices = status.notices
         self.ignoredCount = status.ignoredCount
         self.isWatching = status.isWatching
@@ -96,18 +99,9 @@ package struct SyncReport: Codable, Equatable, Sendable {
         return report
     }
 
-    /// Whether anything waits for `sync confirm` without `--upload`.
-    package var awaitsConfirmation: Bool {
-        self.heldDeletions > 0
-            || self.problems.contains {
-                [ItemError.localTrashFull, .newlyIgnored, .unsyncedContents].map(\.code)
-                    .contains($0.code)
-            }
-    }
-
     /// Whether a file's content has changed although its size and modification time haven't.
     package var hasHiddenChanges: Bool {
-        self.notices.contains { $0.code == ItemError.hiddenChange(.suspicious).code }
+        self.notices.contains { $0.code == ItemError.hiddenChange(isCorrupt: true).code }
     }
 
     /// The state in one line.
@@ -141,18 +135,13 @@ package struct SyncReport: Codable, Equatable, Sendable {
     /// What needs the user's attention, one line each.
     package var warnings: [String] {
         var lines = self.problems.map { "not synced: \($0.text)" }
-        if self.heldDeletions > 0 { lines.append(Self.heldText(self.heldDeletions)) }
+        lines += self.questions?.map(\.text) ?? []
         if !self.isWatching {
             lines.append(
                 "some changes are found only by periodic scans; unless this is a network disk, "
                     + "raise the sysctl fs.inotify.max_user_watches")
         }
         return lines + self.notices.map(\.text)
-    }
-
-    static func heldText(_ count: Int) -> String {
-        "\(TransferText.counted(count, "deletion")) not sent to the server; "
-            + "run holdfast sync confirm FOLDER or holdfast sync restore FOLDER"
     }
 
     /// Returns the folder's paragraph in `sync status`.
@@ -171,7 +160,10 @@ package struct SyncReport: Codable, Equatable, Sendable {
         if self.problemCount > self.problems.count {
             lines.append("not synced: \(self.problemCount - self.problems.count) more")
         }
-        lines += self.heldPaths.map { "deletion held: \($0)" }
+        for question in self.questions ?? [] {
+            let label = question.kind == .deletions ? "deletion held" : "waits for an answer"
+            lines += question.items.map { "\(label): \($0) (\(question.id))" }
+        }
         lines += self.conflicts.map { "conflict: \($0)" }
         if !self.conflicts.isEmpty { lines.append("this device: \(self.device)") }
         if self.ignoredCount > 0 {

@@ -1,4 +1,5 @@
 import Primitives
+import SyncPlan
 
 /// What an agent knows about its folder. Paths are relative to the folder.
 package struct SyncStatus: Equatable, Sendable {
@@ -12,7 +13,7 @@ package struct SyncStatus: Equatable, Sendable {
         case syncing
         /// Both sides are equal.
         case upToDate
-        /// It is idle, but `problems` or `heldDeletions` keep the sides from being equal.
+        /// It is idle, but `problems` or `questions` keep the sides from being equal.
         case incomplete
         /// It can't sync at all, and retries.
         case stopped(SyncError)
@@ -63,10 +64,8 @@ package struct SyncStatus: Equatable, Sendable {
     /// The paths of the last `maxListed` of `conflictCount` conflict copies.
     package var conflicts: [String] = []
     package var conflictCount = 0
-    /// The number of local deletions that wait for `confirm` or `restoreDeletions`.
-    package var heldDeletions = 0
-    /// Up to `maxListed` of them, without the contents of deleted folders.
-    package var heldPaths: [String] = []
+    /// What waits for `SyncAgent.answer`.
+    package var questions: [Question] = []
     /// The number of ignored local items. An ignored folder counts as one.
     package var ignoredCount = 0
     /// Whether all folders are watched. If not, the system has run out of watches, and the agent
@@ -74,6 +73,16 @@ package struct SyncStatus: Equatable, Sendable {
     package var isWatching = true
 
     package init() {}
+
+    /// The number of local deletions that wait for an answer.
+    package var heldDeletions: Int {
+        self.questions.filter { $0.kind == .deletions }.reduce(0) { $0 + $1.itemCount }
+    }
+
+    /// Some of them, without the contents of deleted folders.
+    package var heldPaths: [String] {
+        self.questions.filter { $0.kind == .deletions }.flatMap(\.items)
+    }
 }
 
 /// Something that an agent has done. Paths are relative to the synced folder.

@@ -19,8 +19,8 @@ final class TrashLimit {
         let hash: [UInt8]
     }
 
-    /// Whether the user has allowed the held files to exceed the limit.
-    var isWaived = false
+    /// The held files that the user has allowed to exceed the limit.
+    var waived: Set<EntryID> = []
     private let trash: LocalTrash
     private let maxBytes: UInt64
     private var limitBytes: UInt64 = 0
@@ -54,7 +54,7 @@ final class TrashLimit {
             self.waiting[entry.id] = (question, bytes)
             throw .awaitsTrash
         }
-        guard isOnServer || self.isWaived else { throw .localTrashFull }
+        guard isOnServer || self.waived.contains(entry.id) else { throw .localTrashFull }
         return !isOnServer
     }
 

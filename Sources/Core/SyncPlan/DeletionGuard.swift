@@ -3,14 +3,15 @@ import Wire
 
 /// Stops local deletions from being sent once there are so many that they may be an accident.
 ///
-/// It counts the deletions of the last ten minutes. They are too many if they exceed 1,000, or if
-/// they are most of what the folder had at any moment in that time. Comparing only with the present
-/// wouldn't do: ransomware that replaces 200 files one by one leaves the folder with 200 items all
-/// along.
+/// It counts what would be lost: the items that the folder had at one moment of the last ten
+/// minutes, and that have been deleted since. They are too many if they exceed 1,000, or are most
+/// of what it had then. Comparing only with the present wouldn't do: ransomware that replaces 200
+/// files one by one leaves the folder with 200 items all along. But files that pass through one by
+/// one, or return with each switch of a git branch, don't add up.
 ///
 /// The guard is stored with the trees, so a restart neither releases nor forgets anything. Its
 /// times are the server's, which a wrong clock on the device can't move.
-public struct DeletionGuard: Equatable, Sendable {
+@Wire public struct DeletionGuard: WireMessage, Equatable {
     private static let maxItems = 1_000
     /// Fewer items than this may be deleted even if they are most of the folder.
     private static let minItems = 10
@@ -31,23 +32,31 @@ public struct DeletionGuard: Equatable, Sendable {
         let itemCount: UInt64
     }
 
-    /// The deletions that wait for the user. Later, unrelated ones are judged by themselves.
-    public private(set) var held: Set<EntryID> = []
-    /// The folders whose moves were listed as held after the last plan. A confirmation covers only
-    /// these, since the user hasn't been warned of others.
-    var heldMoves: [EntryID] = []
+    /// The deletions that wait for the user, in order. Later, unrelated ones are judged by
+    /// themselves.
+    @Limit(Int.max) public private(set) var held: [EntryID] = []
+    /// Unused, but part of the stored format.
+    @Limit(Int.max) private var heldMoves: [EntryID] = []
     private var lastHeld: Timestamp?
-    private var approvals: [Approval] = []
+    @Limit(Int.max) private var approvals: [Approval] = []
     /// Oldest first.
-    private var tallies: [Tally] = []
+    @Limit(Int.max) private var tallies: [Tally] = []
 
     public init() {}
 
     /// Forgets the held deletions that are not among `waiting`, because the items are back.
-    public mutating func keep(_ waiting: [EntryID]) { self.held.formIntersection(waiting) }
+    mutating func keep(_ waiting: [EntryID]) {
+        if !self.held.isEmpty { self.held = self.held.filter(Set(waiting).contains) }
+    }
 
     /// Holds deletions however few they are.
-    public mutating func hold(_ ids: [EntryID]) { self.held.formUnion(ids) }
+    mutating func hold(_ ids: [EntryID]) { self.held = Set(self.held).union(ids).sorted() }
+
+    /// Ends the hold of deletions that the user has decided about, and starts counting anew.
+    mutating func release(_ ids: Set<EntryID>) {
+        self.held.removeAll(where: ids.contains)
+        (self.approvals, self.tallies) = ([], [])
+    }
 
     /// Records that the folder has `itemCount` items, whose IDs are below `nextID`.
     public mutating func count(_ itemCount: Int, before nextID: EntryID, at now: Timestamp) {
@@ -73,12 +82,12 @@ public struct DeletionGuard: Equatable, Sendable {
     ) -> [EntryID] {
         self.keep(waiting)
         self.expire(at: now)
-        let due = due.filter { !self.held.contains($0) }
+        let held = Set(self.held)
+        let due = due.filter { !held.contains($0) }
         guard !due.isEmpty else { return [] }
-        let continuesHeld =
-            !self.held.isEmpty && self.lastHeld.map { now - $0 < Self.maxGap } == true
-        if continuesHeld || self.areTooMany(waiting.filter { !self.held.contains($0) }, of: total) {
-            (self.held, self.lastHeld) = (Set(waiting), now)
+        let continuesHeld = !held.isEmpty && self.lastHeld.map { now - $0 < Self.maxGap } == true
+        if continuesHeld || self.areTooMany(waiting.filter { !held.contains($0) }, of: total) {
+            (self.held, self.lastHeld) = (waiting.sorted(), now)
             return []
         }
         self.approvals += due.map { Approval(time: now, id: $0) }
@@ -86,16 +95,14 @@ public struct DeletionGuard: Equatable, Sendable {
     }
 
     private func areTooMany(_ new: [EntryID], of total: Int) -> Bool {
-        func isMost(_ deleted: Int, of items: Int) -> Bool {
-            deleted >= Self.minItems && 2 * deleted > items
+        func exceedsLimit(_ deleted: Int, of items: Int) -> Bool {
+            deleted > Self.maxItems || (deleted >= Self.minItems && 2 * deleted > items)
         }
-        let deleted = self.approvals.count + new.count
-        if deleted > Self.maxItems || isMost(deleted, of: total + self.approvals.count) {
-            return true
-        }
+        if exceedsLimit(new.count, of: total) { return true }
         return self.tallies.contains { tally in
             let since = self.approvals.filter { $0.time >= tally.time }.map(\.id) + new
-            return isMost(since.count { $0 < tally.nextID }, of: Int(clamping: tally.itemCount))
+            let lost = since.count { $0 < tally.nextID }
+            return exceedsLimit(lost, of: Int(clamping: tally.itemCount))
         }
     }
 
@@ -105,28 +112,5 @@ public struct DeletionGuard: Equatable, Sendable {
         while self.tallies.count > 1, now - self.tallies[1].time > Self.window {
             self.tallies.removeFirst()
         }
-    }
-}
-
-extension DeletionGuard {
-    /// The guard as it is stored.
-    @Wire struct Row: WireMessage, Equatable {
-        @Limit(Int.max) let held: [EntryID]
-        @Limit(Int.max) let heldMoves: [EntryID]
-        let lastHeld: Timestamp?
-        @Limit(Int.max) let approvals: [Approval]
-        @Limit(Int.max) let tallies: [Tally]
-    }
-
-    var row: Row {
-        Row(
-            held: self.held.sorted(), heldMoves: self.heldMoves, lastHeld: self.lastHeld,
-            approvals: self.approvals,
-            tallies: self.tallies)
-    }
-
-    init(_ row: Row) {
-        (self.held, self.heldMoves, self.lastHeld) = (Set(row.held), row.heldMoves, row.lastHeld)
-        (self.approvals, self.tallies) = (row.approvals, row.tallies)
     }
 }

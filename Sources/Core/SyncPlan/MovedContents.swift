@@ -37,7 +37,7 @@ struct MovedContents {
         var isCertain: Bool { !self.contents.isEmpty }
     }
 
-    /// A file whose content may have come from another drive. See SyncCore+Moves.swift.
+    /// A file whose content may have come from another drive. See SyncCore+Shares.swift.
     struct Arrival {
         /// When it was scanned, until the other agents have scanned too.
         var unansweredSince: Instant?

@@ -4,8 +4,7 @@
 public enum Operation: Equatable, Sendable {
     case createFolder(Side)
     case move(Side, to: Place)
-    /// Renames a local entry as if the user had: because another one takes precedence for its name,
-    /// or to take back a crossed move.
+    /// Renames a local entry as if the user had, because another one takes precedence for its name.
     case renameAside(to: Place)
     /// Deletes a file, a remote folder with its contents, or an empty local folder.
     case delete(Side)
@@ -21,18 +20,34 @@ public enum Operation: Equatable, Sendable {
     case checkHistory
 }
 
+/// What the server must check for an operation, besides the item's place or version.
+public enum Condition: Equatable, Sendable {
+    /// The move neither adds nor loses readers.
+    case sameReaders
+    case noNewReaders
+    /// Nothing at or below the item has changed since the plan.
+    case unchanged
+    /// That move would lose no readers, so whoever reads the upload may also read it there.
+    case keepsReaders(moving: EntryID, into: EntryID)
+    /// The file has no share or link of its own.
+    case unshared
+}
+
 /// An operation on an entry.
 public struct Step: Equatable, Sendable {
     public let id: EntryID
     public let operation: Operation
+    public var conditions: [Condition] = []
 }
 
 /// What can be done now.
 public struct Plan: Equatable, Sendable {
     /// At most one step per entry. They may run in any order, or concurrently.
     public var steps: [Step] = []
+    /// Further moves and deletions on the server, which must all take effect at once.
+    public var atomic: [Step] = []
     /// The local changes that can't be sent, because the user's access is read-only.
     public var readOnly: [EntryID] = []
-    /// The folders whose move waits for the user, because they have content that the disk lacks.
-    public var heldMoves: [EntryID] = []
+    /// The moves that wait for the user.
+    public var questions: [Question] = []
 }

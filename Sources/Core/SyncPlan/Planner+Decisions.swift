@@ -20,8 +20,8 @@ import Primitives
 //   both sides changed   outcome
 //   ------------------   -------------------------------------------------------------
 //   deleted, edited      the edit stays; so does a move, and a folder with new contents
-//   moved, moved         the remote place stands, unless that is only a new name, or would show
-//                        new content to others (SyncTrees+CrossedMoves.swift)
+//   moved, moved         the local folder stands (SyncTrees+CrossedMoves.swift); of two new names,
+//                        the remote one
 //   created, created     one entry if both are files or both folders; else the local one is renamed
 //   edited, edited       the later edit keeps the name, and the other becomes a conflict copy
 //
@@ -33,7 +33,7 @@ import Primitives
 // - The steps of one plan may run in any order, and the process may die after any of them. So a
 //   decision is one step, and what depends on it waits for the next plan.
 // - No step shows content to a folder's members that the user didn't put there. See
-//   Planner+Audience.swift.
+//   Planner+Readers.swift.
 //
 // A deletion that loses is *unsynced*: the entry forgets its synced state. It then looks new on the
 // side that still has it, and the first row above brings it back to the other.
@@ -64,9 +64,14 @@ extension Planner {
         // All three trees agree, and only notes about requests are left, which had no effect.
         if entry.agrees, !entry.isSettled { return .record(.unsent(entry.id)) }
         // One of the trees may be wrong here: a folder can't be read, or the server has hidden it.
-        if self.trees.isUnreadable(entry.id) || self.trees.isWithheld(entry.id) { return .nothing }
-        // It is in a folder that the user didn't put it in, until `returnStep` has run.
-        if self.isWithin(self.trees.crossedMoves.returns.keys, entry) { return .nothing }
+        if self.trees.isWithheld(entry.id) { return .nothing }
+        if self.trees.isUnreadable(entry.id) {
+            // A folder's own move needs none of its contents, and may free a name.
+            guard let local = entry.local, let remote = entry.remote, entry.hasOwnMove,
+                self.mayMove(entry), !self.trees.isUnreadable(local.place.parent)
+            else { return .nothing }
+            return self.move(entry, local, remote)
+        }
         // A download of version B over A was begun, and the agent may have died before recording
         // it. If the file has B, that isn't the user's edit, and if it has A, nothing was
         // installed.
@@ -95,6 +100,8 @@ extension Planner {
             // It was deleted on the server. A local move or edit shows that the user still wants
             // it.
             if entry.isMoved(on: .local) { return .record(.unsynced(entry.id)) }
+            // Or the agent has deleted it, in order to upload it after a move.
+            if entry.sent.contains(where: \.isDeletion) { return .record(.unsynced(entry.id)) }
             if let content = local.content, content.hash == nil { return .run(.hash(.local)) }
             // So does `mv b a` if both had the same content: `a` looks unchanged, but since `b` is
             // deleted too, it is the last copy. Until `b` is hashed, that is uncertain.
@@ -122,12 +129,17 @@ extension Planner {
         // A viewer's new file is never uploaded, but is hashed anyway. The agents of other drives
         // in the folder hold a deletion while an unsent file may have its content, in case it was
         // moved there. Without a hash they compare sizes, and would hold an unrelated file forever.
-        if side == .remote, !self.context.isWritable, !entry.isFolder, node.content?.hash == nil {
+        // `HashedMoves` needs the hash too, even if the upload must wait.
+        if side == .remote, !entry.isFolder, node.content?.hash == nil,
+            !self.context.isWritable || !self.context.trustsInodes
+        {
             return .run(.hash(.local))
         }
         if let obstacle = self.obstacle(for: entry, at: node.place, on: side) { return obstacle }
         if side == .local {
-            return .run(entry.isFolder ? .createFolder(.local) : .download(keepsLocal: false))
+            if entry.isFolder { return .run(.createFolder(.local)) }
+            return self.downloadObstacle(at: node.place.parent)
+                ?? .run(.download(keepsLocal: false))
         }
         // The hash is noted in `sent`, by which an upload without a response is recognized later.
         if let content = node.content, content.hash == nil { return .run(.hash(.local)) }
@@ -136,9 +148,9 @@ extension Planner {
         if !entry.isFolder,
             let other = self.renamedCreations[node.place.parent]?[FoldedName.of(node.place.name)]
         {
-            return .wait(for: other, .completion)
+            return .wait(for: other, .other)
         }
-        return self.audienceObstacle(toWriting: node.place.parent)
+        return self.readerObstacle(for: entry, entering: node.place.parent)
             ?? .run(entry.isFolder ? .createFolder(.remote) : .upload)
     }
 
@@ -151,7 +163,7 @@ extension Planner {
             !other.isExcluded
         else { return nil }
         return self.context.busy.contains(other.id) || self.trees.isWithheld(other.id)
-            ? .wait(for: other.id, .completion) : .record(.paired(entry.id, remote: other.id))
+            ? .wait(for: other.id, .other) : .record(.paired(entry.id, remote: other.id))
     }
 
     /// Deletes a local file, or a folder once it is empty. Each file in it is decided by itself, so
@@ -162,7 +174,7 @@ extension Planner {
                 !$0.isLeftover
             })
         else { return .run(.delete(.local)) }
-        return .wait(for: child.id, .completion)
+        return .wait(for: child.id, .other)
     }
 
     /// Sends a local deletion, unless that would destroy something that the user hasn't seen.
@@ -172,21 +184,23 @@ extension Planner {
         let isByUser = !entry.isExcluded && !entry.wasExcluded
         // A viewer's deletion loses too, and so does one of an item that somebody has edited or
         // moved since: the user hasn't seen that change.
-        guard self.context.isWritable, isByUser, !entry.hasChangedRemotely else {
+        guard self.mayMove(entry), isByUser, !entry.hasChangedRemotely else {
             return .record(.unsynced(entry.id))
         }
         // `SyncCore` approves it after a grace period, unless the deletion guard holds it.
         if entry.awaitsApproval { return .nothing }
         // A folder is deleted as a whole, so that it is one item in the trash.
         if let parent = self.trees[remote.place.parent], parent.isDeleted(on: .local) {
-            return .wait(for: parent.id, .completion)
+            return .wait(for: parent.id, .other)
         }
         guard entry.isFolder else { return .run(.delete(.remote)) }
         // The folder's deletion takes along all that is in it on the server. So whatever is moving
         // out must leave first, and whatever is new or edited brings the folder back.
         var obstacle: Decision?
         self.trees.walk(entry.id, on: .remote) { child in
-            guard obstacle == nil, let place = child.remote?.place else { return false }
+            guard obstacle == nil, let place = child.remote?.place,
+                child.local == nil || !self.together.contains(child.id)
+            else { return false }
             if child.isExcluded, child.local == nil {
                 if !child.isFolder, SyncRules.isFolderMetadata(place.name) { return false }
                 // The user can't have meant to delete what this device doesn't show.
@@ -196,7 +210,7 @@ extension Planner {
             if !child.isDeleted(on: .local) || child.hasChangedRemotely || child.awaitsApproval
                 || self.context.busy.contains(child.id)
             {
-                obstacle = .wait(for: child.id, .completion)
+                obstacle = .wait(for: child.id, .other)
             }
             return true
         }
@@ -213,22 +227,21 @@ extension Planner {
         // there, the deletion loses against this entry.
         if let parent = self.trees[place.parent], parent[side] == nil {
             let isRevived = parent.synced != nil || parent.isLeftover
-            return isRevived && !self.context.busy.contains(parent.id)
-                ? .record(.unsynced(parent.id)) : .wait(for: parent.id, .completion)
+            if isRevived, !self.context.busy.contains(parent.id) {
+                return .record(.unsynced(parent.id))
+            }
+            if let wait = self.wait(for: parent.id, .other, on: side) { return wait }
         }
-        guard side == .local || self.context.isWritable else { return .readOnly }
+        guard side == .local || self.mayEdit(place.parent, on: .local) else { return .readOnly }
         if let obstacle = self.privacyObstacle(at: place, on: side) { return obstacle }
         guard side == .local else { return nil }
         if self.trees.isUnreadable(place.parent) { return .nothing }
-        // With `/build/*.o` ignored, `mv src build` makes the place of a new `src/a.o` ignored
-        // before the server has the move. The scanner wouldn't see the download, and take it for
-        // deleted.
-        let rules = self.trees.rules
-        guard rules.dependOnFolders, let path = self.trees.path(to: place, on: .local) else {
-            return nil
-        }
-        return rules.ignores(path, isFolder: entry.isFolder) || self.trees.deselects(place)
-            ? .nothing : nil
+        return self.trees.wouldHide(place, isFolder: entry.isFolder) ? .nothing : nil
+    }
+
+    /// Waits for another entry's change on `side`, unless both go in one command.
+    private func wait(for id: EntryID, _ dependency: Dependency, on side: Side) -> Decision? {
+        side == .remote && self.together.contains(id) ? nil : .wait(for: id, dependency)
     }
 
     /// Makes content wait for a folder above `place` that has yet to become owner-only on `side`.
@@ -240,7 +253,7 @@ extension Planner {
             if node.attributes.isOwnerOnly, folder[side]?.attributes.isOwnerOnly == false,
                 folder.synced?.attributes.isOwnerOnly != true
             {
-                return .wait(for: folder.id, .completion)
+                return .wait(for: folder.id, .other)
             }
             next = node.place.parent
         }
@@ -255,12 +268,12 @@ extension Planner {
         // The server has withheld a placeholder's name, so the conflict may not be real.
         if side == .remote, holder.isPlaceholder { return .nothing }
         let isLeaving =
-            self.context.isWritable && !holder.isMoved(on: .remote)
-            && (holder.isMoved(on: .local) || holder.isDeleted(on: .local))
+            self.mayMove(holder)
+            && (holder.hasOwnMove || (holder.isDeleted(on: .local) && !holder.isMoved(on: .remote)))
         // The server's names stand. So a local holder always gives way, by its own decision, while
         // a remote one does only if the user has moved or deleted it. Otherwise this entry gives
         // way.
-        if side == .local || isLeaving { return .wait(for: holder.id, .name(side)) }
+        if side == .local || isLeaving { return self.wait(for: holder.id, .name(side), on: side) }
         return .run(.renameAside(to: self.aside(entry, of: place)))
     }
 
@@ -275,27 +288,27 @@ extension Planner {
         }
     }
 
-    /// Makes the places equal. A move on the server stands, and a viewer's move is undone.
+    /// Makes the places equal. A viewer's move is undone.
     private func move(_ entry: SyncEntry, _ local: TreeNode, _ remote: TreeNode) -> Decision {
         guard local.place != remote.place else { return .nothing }
-        let side: Side = entry.isMoved(on: .remote) || !self.context.isWritable ? .local : .remote
+        let isOurs = entry.hasUnsentMove || !entry.isMoved(on: .remote)
+        let side: Side = isOurs && self.mayMove(entry) ? .remote : .local
         if side == .local, entry.isExcluded { return .nothing }
-        if side == .local, self.isWithin(self.trees.crossedMoves.undecided, entry) {
-            return .nothing
-        }
         let place = side == .local ? remote.place : local.place
+        let isRename = local.place.parent == remote.place.parent
+        // Whether that folder leaves a share decides if this move may be followed.
+        if side == .local, !isRename, self.memo.hasMovers,
+            let mover = self.trees.foldersLeft(by: entry).first(where: self.isMoving)
+        {
+            return .wait(for: mover.id, .other)
+        }
         if let obstacle = self.obstacle(for: entry, at: place, on: side) { return obstacle }
-        guard local.place.parent != remote.place.parent else {
-            // A name can say as much as a content.
-            let obstacle = side == .remote ? self.audienceObstacle(toWriting: place.parent) : nil
-            return obstacle ?? .run(.move(side, to: place))
+        if entry.isFolder, !isRename, let wait = self.cycleObstacle(below: place.parent, on: side) {
+            return wait
         }
-        if entry.isFolder, let obstacle = self.cycleObstacle(below: place.parent, on: side) {
-            return obstacle
-        }
-        let obstacle =
-            side == .remote ? self.audienceObstacle(toMoving: entry, into: place.parent) : nil
-        return obstacle ?? .run(.move(side, to: place))
+        guard side == .remote else { return .run(.move(side, to: place)) }
+        return self.readerObstacle(for: entry, entering: place.parent)
+            ?? (isRename ? .run(.move(side, to: place)) : self.send(entry, to: place))
     }
 
     /// Makes a folder wait until all folders above its destination are at their final places.
@@ -312,10 +325,12 @@ extension Planner {
             let stays =
                 ancestor.local?.place == ancestor.remote?.place || ancestor[side.other] == nil
                 || (ancestor.isExcluded && ancestor.isMoved(on: .remote))
-            guard stays, let final = ancestor[side]?.place else {
-                return .wait(for: ancestor.id, .ancestor(side))
+            if stays, let final = ancestor[side]?.place {
+                next = final.parent
+            } else {
+                if let wait = self.wait(for: ancestor.id, .other, on: side) { return wait }
+                next = ancestor.local?.place.parent ?? .root
             }
-            next = final.parent
         }
         return .nothing
     }
@@ -330,7 +345,7 @@ extension Planner {
         if local.place == remote.place { agreed.place = local.place }
         // A rename on the server must not undo a move out of a share, so it counts as seen.
         if remote.place.parent == agreed.place.parent, local.place.parent != agreed.place.parent,
-            self.context.isWritable
+            self.mayMove(entry)
         {
             agreed.place = remote.place
         }
@@ -342,25 +357,28 @@ extension Planner {
         // change.
         guard agreed == entry.synced else { return .record(.synced(entry.id, agreed)) }
 
-        // Without a birth time, only the hash shows that this is the file that was synced.
-        if entry.recheck != nil, entry.localStamp?.created == 0, entry.isMoved(on: .local),
-            let content = local.content, content.hash == nil
-        {
-            return .run(.hash(.local))
-        }
         // A move that has to wait doesn't hold up the content, and may even be waiting for it.
         let move = self.move(entry, local, remote)
         switch move {
         case .run, .record: return move
-        case .nothing, .wait, .readOnly, .needsConfirmation: break
+        case .nothing, .wait, .readOnly, .ask: break
         }
         if let decision = self.mergeContent(entry, local, remote, agreed) {
-            return switch decision {
-            case .run(.upload):
-                self.privacyObstacle(at: local.place, on: .remote)
-                    ?? self.audienceObstacle(toWriting: entry.id) ?? decision
-            case .run(.download): self.privacyObstacle(at: remote.place, on: .local) ?? decision
-            default: decision
+            let next =
+                switch decision {
+                case .run(.upload, _):
+                    self.privacyObstacle(at: local.place, on: .remote) ?? self.upload(entry)
+                case .run(.download, _):
+                    self.privacyObstacle(at: remote.place, on: .local)
+                        ?? self.downloadObstacle(at: entry.id) ?? decision
+                case .run(.copyRemote(let place), _):
+                    self.downloadObstacle(at: entry.id) ?? self.downloadObstacle(at: place.parent)
+                        ?? decision
+                default: decision
+                }
+            switch (next, move) {
+            case (.wait, .wait), (.wait, .ask), (.nothing, _): return move
+            default: return next
             }
         }
         // The local copy of an excluded item goes last, when the server has all that it had.
@@ -374,11 +392,11 @@ extension Planner {
     ) -> Decision? {
         // A folder has only attributes.
         guard let ours = local.content, let theirs = remote.content else {
-            return self.mergeAttributes(local, remote, synced).map(Decision.run)
+            return self.mergeAttributes(entry, local, remote, synced).map { .run($0) }
         }
         // Without a hash, a file that was only touched can't be distinguished from an edit.
         guard ours.hash != nil else { return .run(.hash(.local)) }
-        if let change = self.mergeAttributes(local, remote, synced) { return .run(change) }
+        if let change = self.mergeAttributes(entry, local, remote, synced) { return .run(change) }
         if ours == theirs { return nil }
         if ours == synced.content {
             // Known bug: ops/reference/known-bugs.md#needless-conflict-copies
@@ -398,25 +416,25 @@ extension Planner {
             $0.content != nil && $0.baseVersion != entry.remoteStamp?.version
         }
         // Otherwise, if the server still has the content that the user edited, only we changed it.
-        if entry.isBasedOnRemote, !mayBeApplied, self.context.isWritable { return .run(.upload) }
+        if entry.isBasedOnRemote, !mayBeApplied, self.mayEdit(entry.id) { return .run(.upload) }
         // Both sides seem to have changed. But if ours is among the versions since the synced one,
         // the server has already had it and moved on, and a conflict copy would be false.
         if entry.checkedContent != ours || entry.sent.contains(where: { $0.content != nil }) {
             return .run(.checkHistory)
         }
         // A viewer's edit can never win.
-        guard self.context.isWritable else { return .run(.download(keepsLocal: true)) }
+        guard self.mayEdit(entry.id) else { return .run(.download(keepsLocal: true)) }
         return self.resolveConflict(entry, remote)
     }
 
     /// Merges attributes, first into the local file. If both changed one, the server's stands.
-    private func mergeAttributes(_ local: TreeNode, _ remote: TreeNode, _ synced: TreeNode)
-        -> Operation?
-    {
+    private func mergeAttributes(
+        _ entry: SyncEntry, _ local: TreeNode, _ remote: TreeNode, _ synced: TreeNode
+    ) -> Operation? {
         // A symbolic link has no permissions of its own. A file's flags can't be set on it, and its
         // lack of them must not be applied to the file as if the user had cleared them.
         guard local.content?.isLink == remote.content?.isLink else { return nil }
-        let merged = (self.context.isWritable ? local : synced).attributes
+        let merged = (self.mayEdit(entry.id) ? local : synced).attributes
             .applying(changesFrom: synced.attributes, to: remote.attributes)
         for (side, old) in [(Side.local, local.attributes), (.remote, remote.attributes)] {
             var new = merged
@@ -429,50 +447,14 @@ extension Planner {
         }
         return nil
     }
-
-    /// Lets the later of two edits keep the name, after the other has become a conflict copy.
-    ///
-    /// An edit counts from its modification time, but not from after it reached the server. So
-    /// neither old work on a returning laptop nor a fast clock wins.
-    private func resolveConflict(_ entry: SyncEntry, _ remote: TreeNode) -> Decision {
-        guard let ours = entry.localStamp, let theirs = entry.remoteStamp else { return .nothing }
-        let theirTime = min(theirs.modified, theirs.updated.nanoseconds)
-        let (base, size) = (entry.synced?.content, entry.local?.content?.sizeBytes ?? 0)
-        // The scanner drops the synced hash of a file that looks miscopied or corrupted. Such a
-        // file has the time of the original or of the copying, and must not win by that.
-        let isSuspect =
-            base?.hash == nil && (size < base?.sizeBytes ?? 0 || ours.modified == theirs.modified)
-        // Unless the local edit is later and not suspect, it becomes the conflict copy.
-        guard !isSuspect, min(ours.modified, self.context.now.nanoseconds) > theirTime else {
-            return .run(.download(keepsLocal: true))
-        }
-        let place = self.trees.conflictPlace(for: remote.place, on: .remote)
-        // The local edit wins, so the server's version is copied first. The next plan derives the
-        // same name, finds the copy, and goes on to the upload. A file of that name and content
-        // that is older than the version doesn't count: somebody may have moved it over the
-        // original, and its deletion may be on its way.
-        let copy = self.freePlace(
-            for: entry.id, in: place.parent,
-            accepting: {
-                $0.remote?.content == remote.content
-                    && $0.remoteStamp?.change ?? .zero > theirs.change
-            }
-        ) {
-            ConflictName.make(
-                place.name, isFolder: false,
-                origin: .remote(user: theirs.updatedBy, device: self.context.device),
-                time: Timestamp(milliseconds: theirTime / 1_000_000), number: $0)
-        }
-        guard self.trees.entry(at: copy, on: .remote) != nil else {
-            return .run(.copyRemote(to: copy))
-        }
-        // The synced tree doesn't record that the conflict is resolved. If the upload fails because
-        // the server has yet another version, that one needs its own copy, even with this content.
-        return .run(.upload)
-    }
 }
 
 extension SyncEntry {
+    /// Whether the user's move or rename stands against any on the server.
+    fileprivate var hasOwnMove: Bool {
+        self.hasUnsentMove || (self.isMoved(on: .local) && !self.isMoved(on: .remote))
+    }
+
     /// Whether the remote item was moved or edited since it was synced.
     ///
     /// A file without a hash counts as edited, since an equal size proves nothing.

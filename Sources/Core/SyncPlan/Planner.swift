@@ -28,27 +28,28 @@ public struct Planner {
         public var isHeld: (EntryID) -> Bool = { _ in false }
         /// Whether the last scan has got through everything that was marked for it.
         public var hasScannedAll = true
-        /// Returns whether a local deletion is sent only after an upload that has its content.
-        public var awaitsUpload: (EntryID) -> Bool = { _ in false }
         /// Returns whether an entry's change can't be sent until the user does something.
         public var isStuck: (EntryID) -> Bool = { _ in false }
-        /// Returns whether the user has confirmed a folder's move that was held.
-        public var isConfirmed: (EntryID) -> Bool = { _ in false }
+        /// The items that the user may edit, although the folder isn't writable.
+        public var editable: Set<EntryID> = []
+        /// Whether an inode identifies a file. Otherwise moves are found by `HashedMoves`.
+        public var trustsInodes = true
+        public var hasPermissions = true
     }
 
     /// The next thing to do about an entry.
     enum Decision {
         /// No work is needed, or none is possible until a scan, the feed or a timer changes that.
         case nothing
-        case run(Operation)
+        case run(Operation, [Condition] = [])
         /// Changes the trees, after which all entries are decided again.
         case record(Record)
-        /// Another entry must change first. Entries that wait in a circle go to `resolve`.
+        /// Another entry must change first. Entries that wait in a circle go to `resolveCycles`.
         case wait(for: EntryID, Dependency)
         /// A local change can't be sent, because the user may only view the folder.
         case readOnly
-        /// A move would take along items that the user can't see on this device.
-        case needsConfirmation
+        /// A move waits for the user's answer about these items.
+        case ask(Question.Kind, about: EntryID, [EntryID])
     }
 
     /// A change to the trees that needs no operation.
@@ -69,25 +70,20 @@ public struct Planner {
     enum Dependency: Equatable {
         /// Its name on a side.
         case name(Side)
-        /// That it reaches its final place, so that a folder can move below it on a side.
-        case ancestor(Side)
-        /// That it is created, deleted or moved out.
-        case completion
-        /// That it leaves the folders on the server that it has left on the disk.
-        case unsentMove
-        /// That the server gets its deletion, edit or move, so that a folder can move without it.
-        case unshownContent
+        /// That it is created, deleted, moved or uploaded.
+        case other
     }
 
     /// A pass settles at least one more level of folders.
     private static let maxPasses = 4 * SyncTrees.maxDepth
-    /// With more renames that wait for each other, all of them use temporary names.
-    private static let maxChainedRenames = 64
     private static let maxConsecutiveNames = 16
 
     let trees: SyncTrees
     let context: Context
-    let unshown = Unshown()
+    let memo = Memo()
+    /// The entries whose changes on the server are sent in one command with the one being decided,
+    /// which therefore doesn't wait for them.
+    var together: Set<EntryID> = []
     /// The busy entries that are being created under a name that they no longer have on the disk,
     /// by that name's folder and folded form.
     private(set) var renamedCreations: [EntryID: [[UInt8]: EntryID]] = [:]
@@ -95,6 +91,11 @@ public struct Planner {
     public init(_ trees: SyncTrees, _ context: Context) {
         self.trees = trees
         self.context = context
+        for question in trees.agenda.questions
+        where question.isConfirmed && trees.isPending(question) {
+            self.memo.confirmed[question.subject, default: [:]][question.kind, default: []]
+                .formUnion(question.items)
+        }
         for id in context.busy {
             guard let entry = trees[id], let place = entry.sent.last?.place,
                 entry.remote == nil, place != entry.local?.place
@@ -109,13 +110,21 @@ public struct Planner {
     ///
     /// It takes time proportional to the number of entries that differ.
     @_spi(Testing) public func plan() -> Plan {
+        self.trees.separateCrossedMoves()
+        return self.finishMoves() ?? self.planSteps()
+    }
+
+    private func planSteps() -> Plan {
+        var undecided: Set<EntryID> = []
+        if !self.context.trustsInodes {
+            let moves = HashedMoves(
+                in: self.trees, busy: self.context.busy, isStuck: self.context.isStuck)
+            moves.apply(hasPermissions: self.context.hasPermissions)
+            undecided = moves.undecided
+        }
         self.trees.moved = self.trees.moved.reviewed(in: self.trees)
-        self.trees.overruleCrossedMoves(hasScannedAll: self.context.hasScannedAll)
         for _ in 0..<Self.maxPasses {
-            guard var plan = self.pass() else { continue }
-            // It runs alone, since another step might take its name or delete its folder.
-            if let step = self.returnStep { plan.steps = [step] }
-            return plan
+            if let plan = self.pass(skipping: undecided) { return plan }
         }
         return Plan()
     }
@@ -131,12 +140,7 @@ public struct Planner {
         let sent = Set(trees.openIDs.filter { trees[$0]?.sent.isEmpty == false })
         let context = Context(
             isWritable: true, now: Timestamp(milliseconds: 0), user: "", busy: sent)
-        // The moves that cross those of these folders may be yet to come from the feed.
-        // Nor has a scan been asked to look at the items that have an origin.
-        let (folders, origins) = (trees.crossedMoves.folders, trees.crossedMoves.origins)
-        _ = Planner(trees, context).plan()
-        trees.crossedMoves.folders.formUnion(folders)
-        trees.crossedMoves.origins.merge(origins) { new, _ in new }
+        _ = Planner(trees, context).planSteps()
     }
 
     /// Returns whether a step from an earlier plan is still the right one.
@@ -144,123 +148,89 @@ public struct Planner {
         guard !self.context.busy.contains(step.id), !self.context.isHeld(step.id),
             let entry = self.trees[step.id]
         else { return false }
-        if step == self.returnStep { return true }
         switch self.decide(entry) {
-        case .run(let operation): return operation == step.operation
+        case .run(let operation, let conditions):
+            return operation == step.operation && conditions == step.conditions
         case .wait:
             return [Side.local, .remote].contains { self.moveAside(entry.id, on: $0) == step }
-                || self.stage(entry.id) == step
-        case .nothing, .record, .readOnly, .needsConfirmation: return false
+        case .nothing, .record, .readOnly, .ask: return false
         }
     }
 
     /// Decides about each entry. Returns `nil` if that has changed the trees.
-    private func pass() -> Plan? {
-        var plan = Plan()
-        var waits: [(id: EntryID, target: EntryID, dependency: Dependency)] = []
-        var hasRecorded = false
-        self.unshown.forget()
-        for id in self.trees.openIDs where !self.context.busy.contains(id) {
+    private func pass(skipping undecided: Set<EntryID>) -> Plan? {
+        var draft = Draft()
+        self.memo.forgetChanges()
+        self.memo.hasMovers = self.trees.openIDs.contains {
+            self.trees[$0].map(self.isMoving) == true
+        }
+        for id in self.trees.openIDs
+        where !self.context.busy.contains(id) && !undecided.contains(id) {
             guard let entry = self.trees[id], !entry.isSettled else { continue }
-            switch self.decide(entry) {
-            case .nothing: break
-            case .run(let operation):
-                if !self.context.isHeld(id) {
-                    plan.steps.append(Step(id: id, operation: operation))
-                }
-            case .record(let record):
-                self.trees.apply(record)
-                hasRecorded = true
-            case .wait(let target, let dependency): waits.append((id, target, dependency))
-            case .readOnly: plan.readOnly.append(id)
-            case .needsConfirmation: plan.heldMoves.append(id)
+            self.add(self.decide(entry), about: id, to: &draft)
+        }
+        if !draft.hasRecorded { self.resolveCycles(in: &draft) }
+        guard !draft.hasRecorded else { return nil }
+        for (mover, kinds) in draft.asked.sorted(by: { $0.key < $1.key }) {
+            for case (let kind, let items?) in [Question.Kind.move, .replace].map({
+                ($0, kinds[$0])
+            }) {
+                draft.plan.questions.append(
+                    Question(kind, about: self.trees[mover], Array(items), in: self.trees))
             }
         }
-        guard !hasRecorded else { return nil }
-        // A move that waits for a file that can't be read, for example, would wait in silence.
-        let waiting = Set(waits.map(\.id))
-        for (id, target, dependency) in waits where dependency == .unshownContent {
-            if !waiting.contains(target), self.context.isStuck(target) { plan.heldMoves.append(id) }
-        }
-        // A chain of renames would take one plan for each link.
-        let blocked = waits.filter { $0.dependency == .name(.local) }
-        let links = Set(blocked.map(\.id)).intersection(blocked.map(\.target))
-        var asides: [Step] = []
-        if links.count > Self.maxChainedRenames {
-            asides = links.sorted().compactMap { self.moveAside($0, on: .local) }
-            waits.removeAll { links.contains($0.id) }
-        }
-        for cycle in Self.cycles(waits.map { ($0.id, $0.target) }) {
-            switch self.resolve(cycle.map { waits[$0] }) {
-            case .step(let step): asides.append(step)
-            case .record(let record):
-                self.trees.apply(record)
-                hasRecorded = true
-            case nil: break
-            }
-        }
-        plan.steps = asides.reversed().filter { !self.context.isHeld($0.id) } + plan.steps
-        return hasRecorded ? nil : plan
+        return draft.plan
     }
 
-    // MARK: Cycles
+    /// What a pass has found so far.
+    struct Draft {
+        typealias Wait = (id: EntryID, target: EntryID, dependency: Dependency)
 
-    private enum Resolution {
-        case step(Step)
-        case record(Record)
+        var plan = Plan()
+        var waits: [Wait] = []
+        var asked: [EntryID: [Question.Kind: Set<EntryID>]] = [:]
+        var hasRecorded = false
     }
 
-    /// Returns the cycles of a graph with at most one edge from each entry, as indices of edges.
-    private static func cycles(_ edges: [(from: EntryID, to: EntryID)]) -> [[Int]] {
-        var unvisited = Dictionary(uniqueKeysWithValues: edges.enumerated().map { ($1.from, $0) })
-        var cycles: [[Int]] = []
-        for edge in edges {
-            var (path, current) = ([Int](), edge.from)
-            while let index = unvisited.removeValue(forKey: current) {
-                path.append(index)
-                current = edges[index].to
-            }
-            if let start = path.firstIndex(where: { edges[$0].from == current }) {
-                cycles.append(Array(path[start...]))
-            }
+    func add(_ decision: Decision, about id: EntryID, to draft: inout Draft) {
+        switch decision {
+        case .nothing: break
+        case .run(let operation, let conditions):
+            guard !self.context.isHeld(id) else { break }
+            draft.plan.steps.append(Step(id: id, operation: operation, conditions: conditions))
+        case .record(let record):
+            self.trees.apply(record)
+            draft.hasRecorded = true
+        case .wait(let target, let dependency): draft.waits.append((id, target, dependency))
+        case .readOnly: draft.plan.readOnly.append(id)
+        case .ask(let kind, let mover, let items):
+            draft.asked[mover, default: [:]][kind, default: []].formUnion(items)
         }
-        return cycles
     }
 
-    /// Breaks a cycle of entries that wait for each other. Since each tree is acyclic, it involves
-    /// a name or a local move.
-    private func resolve(
-        _ cycle: [(id: EntryID, target: EntryID, dependency: Dependency)]
-    ) -> Resolution? {
-        // Entries that swap names need a temporary one.
-        for case (_, let holder, .name(let side)) in cycle {
-            if let step = self.moveAside(holder, on: side) { return .step(step) }
-        }
-        // An upload and a move that wait for each other need a place where both are safe. The
-        // item with the unsent move is the best choice, since it takes its contents along.
-        let movers = cycle.filter { $0.dependency == .unsentMove }
-        if !movers.isEmpty || cycle.contains(where: { $0.dependency == .unshownContent }) {
-            for edge in movers + cycle {
-                if let step = self.stage(edge.target) { return .step(step) }
-            }
-        }
-        // Otherwise folders were moved into each other, and the move that reached the server
-        // stands. Calling the local place synced makes the remote one look like a move back.
-        for (id, _, _) in cycle {
-            guard let entry = self.trees[id], entry.isMoved(on: .local),
-                !entry.isMoved(on: .remote),
-                var synced = entry.synced, let local = entry.local, entry.remote != nil
-            else { continue }
-            synced.place = local.place
-            return .record(.synced(id, synced))
-        }
-        return nil
+    // MARK: Rights
+
+    /// Returns whether the user may change a file, or what is in a folder, at its place on `side`.
+    func mayEdit(_ id: EntryID, on side: Side = .remote) -> Bool {
+        self.context.isWritable
+            || (!self.context.editable.isEmpty
+                && self.trees.ancestry(of: id, on: side).contains(
+                    where: self.context.editable.contains))
     }
 
-    /// Returns the step that gives an entry a temporary name on `side`, by default in its folder.
-    func moveAside(_ id: EntryID, on side: Side, into folder: EntryID? = nil) -> Step? {
+    /// Returns whether the user may take an item from its folder, and put it where the disk has it.
+    func mayMove(_ entry: SyncEntry) -> Bool {
+        [Side.local, .remote].allSatisfy { side in
+            entry[side].map { self.mayEdit($0.place.parent, on: side) } ?? true
+        }
+    }
+
+    // MARK: Names
+
+    /// Returns the step that gives an entry a temporary name in its folder on `side`.
+    func moveAside(_ id: EntryID, on side: Side) -> Step? {
         guard let entry = self.trees[id], let place = entry[side]?.place else { return nil }
-        let free = self.freePlace(for: id, in: folder ?? place.parent) {
+        let free = self.freePlace(for: id, in: place.parent) {
             ConflictName.adding(
                 Self.temporaryLabel(id) + "\($0)", to: place.name, isFolder: entry.isFolder)
         }
@@ -268,11 +238,6 @@ public struct Planner {
     }
 
     private static func temporaryLabel(_ id: EntryID) -> String { "moving \(id.rawValue)-" }
-
-    /// Returns whether a name looks like one that any device gives an item between two moves.
-    public static func isTemporary(name: String) -> Bool {
-        name.containsByte("(") && self.entry(movedAsideAs: name) != nil
-    }
 
     /// Returns the entry whose temporary name this is, unless another device has chosen it.
     public static func entry(movedAsideAs name: String) -> EntryID? {

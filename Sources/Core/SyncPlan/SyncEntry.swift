@@ -95,9 +95,13 @@ public enum Side: Hashable, Sendable {
     /// The version that the content replaces, or `nil` for a new item.
     @Limit(SyncStateFormat.maxFieldBytes) public internal(set) var baseVersion: String?
 
+    /// Whether it deletes a file that the disk still has, which is then uploaded as a new one.
+    var isDeletion: Bool { self.place == nil && self.content == nil && self.attributes == nil }
+
     /// Returns whether `node` has everything that this change sets.
     func isApplied(to node: TreeNode) -> Bool {
-        (self.place ?? node.place) == node.place && (self.content ?? node.content) == node.content
+        !self.isDeletion && (self.place ?? node.place) == node.place
+            && (self.content ?? node.content) == node.content
             && (self.content != nil || self.attributes ?? node.attributes == node.attributes)
     }
 }

@@ -84,10 +84,12 @@ enum SyncStateFormat {
         case moved = 9
         /// The `DeletionGuard`.
         case deletionGuard = 10
-        /// The ID of one of `CrossedMoves.folders`, without a value.
+        /// The ID of one of `UnfinishedMoves.folders`, without a value.
         case movedFolder = 11
-        /// One of `CrossedMoves.origins`, by the item's ID.
+        /// One of `UnfinishedMoves.origins`, by the item's ID.
         case origin = 12
+        /// The `Agenda`.
+        case agenda = 13
     }
 
     /// Smaller files are cheaper to send again than to index.

@@ -32,7 +32,8 @@ extension SyncTrees {
             let found = packs[parent] ?? self.packs(for: parent)
             packs[parent] = found
             if found.contains(where: { $0.written ?? .min >= written }) {
-                packed[id] = found.allSatisfy(\.agrees)
+                // A new pack waits for its folder's move, which may wait for this deletion.
+                packed[id] = found.allSatisfy(\.agrees) || self.precedesMove(id)
             } else {
                 unpackedFolders.insert(parent)
             }

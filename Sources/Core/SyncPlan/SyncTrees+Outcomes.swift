@@ -13,11 +13,8 @@ extension SyncTrees {
         {
             self.willDisplace(hash, from: step.id)
         }
-        if step.operation == .upload, entry.remote != nil, let content = entry.local?.content,
-            case let ancestry = self.intendedAncestry(of: step.id),
-            ancestry != Set(self.ancestry(of: step.id, on: .remote))
-        {
-            self.uploadsBeforeMoves[step.id] = (content, ancestry)
+        if step.operation == .upload, !step.conditions.isEmpty, let content = entry.local?.content {
+            self.readers.uploads[step.id] = (content, self.intendedAncestry(of: step.id))
         }
         var change = SentChange()
         switch step.operation {
@@ -32,6 +29,7 @@ extension SyncTrees {
             change.baseVersion = entry.remoteStamp?.version
         case .move(_, let place): change.place = place
         case .setAttributes(_, let attributes): change.attributes = attributes
+        case .delete where entry.local != nil: break
         case .delete, .copyRemote, .renameAside, .download, .hash, .checkHistory: return nil
         }
         self.update(step.id) {
@@ -66,7 +64,7 @@ extension SyncTrees {
 
     /// Records a deletion on the server, so that an item restored from the trash counts as new.
     @_spi(Testing) public func didDeleteRemote(_ id: EntryID) {
-        self.unsync(id, missingOn: .local, isRecursive: true)
+        self.unsync(id, isRecursive: true)
     }
 
     /// Records the hash of a version, if that is still the current one.
@@ -174,6 +172,7 @@ extension SyncTrees {
         self.update(new) {
             $0.remote = old.remote
             $0.remoteStamp = old.remoteStamp
+            $0.isExcluded = old.isExcluded
         }
         for child in self.children(of: id, on: .remote) {
             self.update(child.id) { $0.remote?.place.parent = new }
@@ -213,8 +212,8 @@ extension SyncTrees {
     }
 
     /// Undoes a local deletion, so that the planner downloads the item again.
-    func undoDeletion(_ id: EntryID) {
-        self.unsync(id, missingOn: .local, isRecursive: false)
+    @_spi(Testing) public func undoDeletion(_ id: EntryID) {
+        self.unsync(id, isRecursive: false)
     }
 
     // MARK: The planner's records
@@ -235,9 +234,14 @@ extension SyncTrees {
             }
         case .unsynced(let id):
             guard let entry = self[id] else { return }
-            let missing: Side = entry.local == nil ? .local : .remote
             // A folder that was moved on one side survives a deletion on the other as a whole.
-            self.unsync(id, missingOn: missing, isRecursive: entry.isMoved(on: missing.other))
+            if entry.local == nil {
+                self.unsync(id, isRecursive: entry.isMoved(on: .remote))
+            } else if entry.isMoved(on: .local) {
+                self.recreate(id)
+            } else {
+                self.update(id) { $0.unsync() }
+            }
         case .unsent(let id):
             self.update(id) {
                 $0.sent = []
@@ -254,13 +258,14 @@ extension SyncTrees {
         }
     }
 
-    private func unsync(_ id: EntryID, missingOn side: Side, isRecursive: Bool) {
-        guard let entry = self[id], entry[side] == nil else { return }
+    /// Forgets that an entry which the disk lacks was synced.
+    private func unsync(_ id: EntryID, isRecursive: Bool) {
+        guard let entry = self[id], entry.local == nil else { return }
         self.update(id) { $0.unsync() }
         guard isRecursive, entry.isFolder else { return }
-        self.walk(id, on: side.other) { child in
-            if child.isDeleted(on: side) { self.update(child.id) { $0.unsync() } }
-            return child[side] == nil
+        self.walk(id, on: .remote) { child in
+            if child.isDeleted(on: .local) { self.update(child.id) { $0.unsync() } }
+            return child.local == nil
         }
     }
 

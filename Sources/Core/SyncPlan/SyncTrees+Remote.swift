@@ -10,8 +10,6 @@ import Primitives
     public var isExecutable: Bool
     public var isOwnerOnly: Bool = false
     public var stamp: RemoteStamp
-
-    fileprivate var isInTransit: Bool { Planner.isTemporary(name: self.name) }
 }
 
 /// The changes of the remote tree between two consistent states.
@@ -30,11 +28,6 @@ public struct RemoteUpdate: Sendable {
     public mutating func remove(_ number: UInt64) {
         self.items[number] = .some(nil)
         self.hasRemovals = true
-    }
-
-    /// The items that have the temporary name of a move in several steps.
-    var itemsInTransit: [RemoteNode] {
-        self.items.values.compactMap { $0?.isInTransit == true ? $0 : nil }
     }
 
     public func contains(_ number: UInt64) -> Bool { self.items[number] != nil }
@@ -67,8 +60,7 @@ extension SyncTrees {
     /// - Returns: `false` if the result is not a tree of valid names. The trees must then be
     ///   discarded without a commit.
     @_spi(Testing) public func apply(_ update: RemoteUpdate) -> Bool {
-        let ignoreFile = self.remoteIgnoreFile
-        let anchors = self.rules.excludedPaths.map(self.anchor)
+        let rules = self.rulesBeforeUpdate
         var removed: [EntryID] = []
         if update.isComplete {
             self.walk(.root, on: .remote) { entry in
@@ -108,22 +100,7 @@ extension SyncTrees {
                 return true
             }
         }
-        // If another user has changed the ignore file, remember the rules that this user last
-        // accepted. Otherwise others could change what is uploaded from here without notice.
-        if case let new = self.remoteIgnoreFile, new?.version != ignoreFile?.version, !self.isNew {
-            let isOwn = new?.updatedBy == self.position.user
-            self.position.acceptedRules = isOwn ? nil : self.position.acceptedRules ?? self.rules
-        }
-        let paths = zip(anchors, self.rules.excludedPaths).map { anchor, old in
-            // A folder with an invented name has left the share, so its path stays as if it were
-            // gone. Otherwise the user's exclusions would keep that name forever.
-            guard let path = self.path(of: anchor.folder, on: .remote),
-                !self.hasInventedPath(anchor.folder)
-            else { return old }
-            let new = (path.splitBytes(separator: "/") + anchor.rest).joined(separator: "/")
-            return FoldedName.of(new) == FoldedName.of(old) ? old : new
-        }
-        self.setExcludedPaths(paths)
+        self.reviewRules(since: rules)
         return self.reviewMoves(changed.map(\.old))
     }
 
@@ -161,68 +138,10 @@ extension SyncTrees {
     }
 
     /// Returns whether an entry is, or is in, a placeholder that couldn't keep its last known name.
-    private func hasInventedPath(_ id: EntryID) -> Bool {
+    func hasInventedPath(_ id: EntryID) -> Bool {
         self.ancestry(of: id, on: .remote).contains {
             self.placeholders.contains($0)
                 && self[$0]?.remote?.place.name == self.inventedName(for: $0)
-        }
-    }
-
-    private var remoteIgnoreFile: RemoteStamp? {
-        self.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote)?.remoteStamp
-    }
-
-    /// Splits a path into its deepest remote folder, and the names below that.
-    private func anchor(_ path: String) -> (folder: EntryID, rest: ArraySlice<Substring>) {
-        var (folder, rest) = (EntryID.root, path.splitBytes(separator: "/")[...])
-        while let name = rest.first,
-            let entry = self.entry(at: Place(folder, String(name)), on: .remote), entry.isFolder
-        {
-            (folder, rest) = (entry.id, rest.dropFirst())
-        }
-        return (folder, rest)
-    }
-
-    /// Replaces the paths that selective sync leaves on the server.
-    func setExcludedPaths(_ paths: [String]) {
-        guard paths != self.rules.excludedPaths else { return }
-        self.setRules(SyncRules(patterns: self.rules.patterns, excludedPaths: paths))
-    }
-
-    /// Returns whether selective sync excludes a place, even if a move of its folder is pending.
-    public func deselects(_ place: Place) -> Bool {
-        guard !self.rules.excludedPaths.isEmpty else { return false }
-        let path = self.path(to: place, on: .remote) ?? self.path(to: place, on: .local)
-        return path.map(self.rules.deselects) == true
-    }
-
-    /// Replaces the rules, and works out again which remote items they exclude.
-    @_spi(Testing) public func setRules(_ rules: SyncRules) {
-        self.header.rules = rules
-        self.reviewContents(of: .root)
-    }
-
-    /// Applies the rules to the items that have had a temporary name since before `time`.
-    ///
-    /// Such a name can be permanent: a user may choose it, or delete the item in the middle of its
-    /// move while another user edits it. Nothing signals that, so only its age can tell.
-    @_spi(Testing) public func reviewTemporaryNames(olderThan time: Timestamp) {
-        self.walk(.root, on: .remote) { entry in
-            guard let name = entry.remote?.place.name, Planner.isTemporary(name: name) else {
-                return true
-            }
-            if let updated = entry.remoteStamp?.updated, updated < time {
-                self.review(entry)
-                self.reviewContents(of: entry.id)
-            }
-            return false
-        }
-    }
-
-    private func reviewContents(of folder: EntryID) {
-        self.walk(folder, on: .remote) { entry in
-            self.review(entry)
-            return true
         }
     }
 
@@ -289,73 +208,6 @@ extension SyncTrees {
             guard !entry.isPlaceholder else { return }
             // The feed shows a change of ours, which confirms it even if its response was lost.
             if let own = entry.sent.last(where: { $0.isApplied(to: node) }) { entry.confirm(own) }
-        }
-        return true
-    }
-
-    /// Applies the rules to the entries that have new places. Returns `false` if there is a cycle.
-    private func reviewMoves(_ olds: [SyncEntry]) -> Bool {
-        for old in olds {
-            guard let entry = self[old.id], let place = entry.remote?.place,
-                place != old.remote?.place
-            else { continue }
-            guard self.path(of: place.parent, on: .remote) != nil else { return false }
-            // A temporary place says nothing about what is synced. Judging by it, every device that
-            // excludes `Videos` would begin to download a folder that is moved within it.
-            // If the name stays, `reviewTemporaryNames` applies the rules to it.
-            if old.remote != nil, Planner.isTemporary(name: place.name) { continue }
-            let hasChanged = self.review(entry)
-            let mayAffectContents = old.remote.map {
-                self.rules.dependOnFolders || Planner.isTemporary(name: $0.place.name)
-            }
-            guard entry.isFolder, hasChanged || mayAffectContents == true else { continue }
-            self.reviewContents(of: entry.id)
-        }
-        return true
-    }
-
-    /// Applies the rules to an item and its contents, which a new release may have begun to ignore.
-    func reviewExclusion(of id: EntryID) {
-        guard let entry = self[id], self.review(entry), entry.isFolder else { return }
-        self.reviewContents(of: id)
-    }
-
-    /// Returns whether an item or a folder above it has a temporary place only on the server.
-    private func isStaged(_ id: EntryID, at path: String) -> Bool {
-        // Every temporary name has a parenthesis, so most paths need no lookup of their ancestors.
-        path.containsByte("(")
-            && self.ancestry(of: id, on: .remote).compactMap { self[$0] }.contains {
-                guard let local = $0.local?.place, let remote = $0.remote?.place else {
-                    return false
-                }
-                return local != remote && Planner.isTemporary(name: remote.name)
-            }
-    }
-
-    /// Updates `isExcluded` from the rules and the parent. Returns whether it has changed.
-    @discardableResult
-    private func review(_ entry: SyncEntry) -> Bool {
-        guard let place = entry.remote?.place, let path = self.path(to: place, on: .remote) else {
-            return false
-        }
-        let isInherited = self[place.parent]?.isExcluded == true
-        let isExcluded =
-            isInherited || self.rules.deselects(path)
-            || self.rules.ignores(path, isFolder: entry.isFolder)
-        guard isExcluded != entry.isExcluded else { return false }
-        // A staged path says nothing about what is synced, so it only keeps new items off the disk.
-        // Two results don't depend on that path, and apply at once: an excluded parent, and a
-        // pattern that looks only at the item's own, ordinary name.
-        if !isInherited, entry.local != nil || !isExcluded,
-            self.rules.dependOnFolders || Planner.isTemporary(name: place.name),
-            self.isStaged(entry.id, at: path)
-        {
-            return false
-        }
-        if isExcluded, entry.local != nil { self.hasNewExclusions = true }
-        self.update(entry.id) { entry in
-            entry.isExcluded = isExcluded
-            entry.wasExcluded = entry.synced != nil
         }
         return true
     }

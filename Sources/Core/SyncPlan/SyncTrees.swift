@@ -49,11 +49,11 @@ public final class SyncTrees {
     private(set) var displaced: [[UInt8]: EntryID] = [:]
     private var newDisplaced = WriteBatch()
     var moved = MovedContents()
-    /// The contents that were uploaded while a move was unsent, and the folders that had them on
-    /// the disk. Forgetting one only costs another upload.
-    var uploadsBeforeMoves: [EntryID: (content: Content, ancestry: Set<EntryID>)] = [:]
-    var crossedMoves = CrossedMoves()
-    private var guards = (current: DeletionGuard(), stored: DeletionGuard())
+    var readers = ReaderAnswers()
+    var unfinishedMoves = UnfinishedMoves()
+    private var rows = (
+        guard: StoredRow(DeletionGuard()), agenda: StoredRow(Agenda()), hasUnfinishedMoves: false
+    )
     /// The number of remote items that are excluded, once it has been needed.
     private var excludedCount: Int?
     /// The private folders whose mode the server can't store. The next run tries again.
@@ -102,23 +102,13 @@ public final class SyncTrees {
         self.scan(Format.key(.displaced)) {
             self.displaced[Array($0.key.dropFirst())] = id($0.value)
         }
-        self.scan(Format.key(.moved)) { row in
-            do { self.moved.moves[id(row.key)] = try .init(decoding: row.value) } catch {
-                self.failure = .corrupt("\(error)")
-            }
-        }
+        self.load(.moved) { self.moved.moves[id($0)] = $1 }
         self.moved.stored = self.moved.moves
-        self.scan(Format.key(.movedFolder)) { self.crossedMoves.load(id($0.key)) }
-        self.scan(Format.key(.origin)) { row in
-            do { self.crossedMoves.load(id(row.key), origin: try .init(decoding: row.value)) } catch
-            { self.failure = .corrupt("\(error)") }
-        }
-        self.scan(Format.key(.deletionGuard)) { row in
-            do { self.deletionGuard = try DeletionGuard(.init(decoding: row.value)) } catch {
-                self.failure = .corrupt("\(error)")
-            }
-        }
-        self.guards.stored = self.deletionGuard
+        self.scan(Format.key(.movedFolder)) { self.unfinishedMoves.folders.insert(id($0.key)) }
+        self.load(.origin) { self.unfinishedMoves.origins[id($0)] = $1 }
+        self.rows.hasUnfinishedMoves = self.unfinishedMoves != UnfinishedMoves()
+        self.load(.deletionGuard) { self.rows.guard = StoredRow($1) }
+        self.load(.agenda) { self.rows.agenda = StoredRow($1) }
         try self.check()
     }
 
@@ -128,9 +118,17 @@ public final class SyncTrees {
     }
 
     var deletionGuard: DeletionGuard {
-        get { self.guards.current }
-        _modify { yield &self.guards.current }
+        get { self.rows.guard.value }
+        _modify { yield &self.rows.guard.value }
     }
+
+    public internal(set) var agenda: Agenda {
+        get { self.rows.agenda.value }
+        _modify { yield &self.rows.agenda.value }
+    }
+
+    /// Returns whether an entry's deletion waits for the user.
+    public func isDeletionHeld(_ id: EntryID) -> Bool { self.deletionGuard.held.contains(id) }
 
     /// The number of items on the server, without those that selective sync leaves there.
     var syncedItemCount: Int {
@@ -202,46 +200,6 @@ public final class SyncTrees {
         return children
     }
 
-    /// Visits everything below `folder` on `side`, parents first. `visit` may change the entry that
-    /// it is given, and returns whether to visit its children.
-    public func walk(_ folder: EntryID, on side: Side, _ visit: (SyncEntry) -> Bool) {
-        var folders = [folder]
-        while let next = folders.popLast() {
-            for child in self.children(of: next, on: side) where visit(child) && child.isFolder {
-                folders.append(child.id)
-            }
-        }
-    }
-
-    /// Returns an entry's path on `side`, which is empty for the root, or `nil` if it isn't there.
-    public func path(of id: EntryID, on side: Side) -> String? {
-        var names: [String] = []
-        var current = id
-        while current != .root {
-            guard names.count < Self.maxDepth, let place = self[current]?[side]?.place else {
-                return nil
-            }
-            names.append(place.name)
-            current = place.parent
-        }
-        return names.reversed().joined(separator: "/")
-    }
-
-    /// Returns the path of `place`, or `nil` if its folder is not on `side`.
-    public func path(to place: Place, on side: Side) -> String? {
-        self.path(of: place.parent, on: side).map {
-            $0.isEmpty ? place.name : "\($0)/\(place.name)"
-        }
-    }
-
-    /// Returns whether an entry is an unreadable folder, or is in one, or would be created in one.
-    public func isUnreadable(_ id: EntryID) -> Bool {
-        // Known bug: ops/reference/known-bugs.md#unreadable-renamed-folder
-        !self.unreadable.isEmpty
-            && sequence(first: id) { (self[$0]?.local ?? self[$0]?.remote)?.place.parent }
-                .prefix(Self.maxDepth).contains(where: self.unreadable.contains)
-    }
-
     // MARK: Changes
 
     /// Creates an entry that is in no tree yet.
@@ -259,7 +217,6 @@ public final class SyncTrees {
         var new = old
         change(&new)
         self.moved.note(new, replacing: old)
-        self.crossedMoves.note(new, replacing: old)
         if self.changed[id] == nil { self.changed[id] = old }
         self.header.totals.add(old.remote, sign: -1)
         self.header.totals.add(new.remote, sign: 1)
@@ -299,8 +256,8 @@ public final class SyncTrees {
         try self.check()
         guard
             !self.changed.isEmpty || !self.newDisplaced.isEmpty || self.header != self.storedHeader
-                || self.moved.moves != self.moved.stored || self.crossedMoves.hasChanged
-                || self.guards.current != self.guards.stored
+                || self.moved.moves != self.moved.stored || self.rows.guard.hasChanged
+                || self.rows.agenda.hasChanged || self.rows.hasUnfinishedMoves
         else { return }
         // All deletions come first, since one entry may have taken over another's keys.
         var (batch, puts) = (WriteBatch(), exchange(&self.newDisplaced, with: WriteBatch()))
@@ -328,11 +285,7 @@ public final class SyncTrees {
         }
         batch.append(puts)
         self.recordMoves(in: &batch)
-        self.crossedMoves.record(in: &batch)
-        if self.guards.stored != self.guards.current {
-            self.guards.stored = self.guards.current
-            batch.put(Format.family, Format.key(.deletionGuard), self.deletionGuard.row.encoded)
-        }
+        self.recordRows(in: &batch)
         if self.open.isEmpty, self.displaced.count >= Self.maxDisplaced / 2 {
             batch.delete(Format.family, in: KeyRange(prefix: Format.key(.displaced)))
             self.displaced = [:]
@@ -350,7 +303,7 @@ public final class SyncTrees {
 
     private func releaseSettled() {
         if self.open.isEmpty {
-            self.uploadsBeforeMoves = [:]
+            self.readers = ReaderAnswers(isUnsupported: self.readers.isUnsupported)
             // Release the capacity that a large change has left behind.
             self.open = [:]
             self.openIDs = []
@@ -378,6 +331,14 @@ public final class SyncTrees {
         batch.delete(Format.family, in: KeyRange(start: [], end: [.max]))
         batch.put(
             Format.family, Format.key(.header), Format.encode(StateHeader(position: position)))
+        var agenda = self.agenda
+        agenda.questions = []
+        self.walk(.root, on: .remote) { entry in
+            agenda.syncedUntil = [agenda.syncedUntil, entry.remoteStamp?.updated].compactMap(\.self)
+                .max()
+            return true
+        }
+        batch.put(Format.family, Format.key(.agenda), agenda.encoded)
         try self.store.write(batch, .synced)
     }
 
@@ -427,6 +388,22 @@ public final class SyncTrees {
         }
     }
 
+    private func recordRows(in batch: inout WriteBatch) {
+        for case (let kind, let bytes?) in [
+            (Format.Kind.deletionGuard, self.rows.guard.takeChange()),
+            (.agenda, self.rows.agenda.takeChange()),
+        ] {
+            batch.put(Format.family, Format.key(kind), bytes)
+        }
+        guard self.rows.hasUnfinishedMoves, self.unfinishedMoves == UnfinishedMoves() else {
+            return
+        }
+        self.rows.hasUnfinishedMoves = false
+        for kind in [Format.Kind.movedFolder, .origin] {
+            batch.delete(Format.family, in: KeyRange(prefix: Format.key(kind)))
+        }
+    }
+
     private func recordConflict(_ entry: SyncEntry, in batch: inout WriteBatch) {
         if entry.local.flatMap({ ConflictName.original(of: $0.place.name) }) != nil {
             guard self.conflicts.insert(entry.id).inserted else { return }
@@ -473,6 +450,14 @@ public final class SyncTrees {
         do { return try self.store.get(Format.family, key) } catch {
             self.failure = self.failure ?? error
             return nil
+        }
+    }
+
+    private func load<Value: WireMessage>(_ kind: Format.Kind, _ take: ([UInt8], Value) -> Void) {
+        self.scan(Format.key(kind)) { row in
+            do { take(row.key, try Value(decoding: row.value)) } catch {
+                self.failure = .corrupt("\(error)")
+            }
         }
     }
 

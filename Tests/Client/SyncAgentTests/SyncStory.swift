@@ -10,6 +10,7 @@ import SimulatedRuntime
 import Simulation
 import StoreNode
 import SyncAgent
+import SyncPlan
 import Telemetry
 import Testing
 import Workloads
@@ -23,6 +24,8 @@ final class SyncStory: @unchecked Sendable {
     let ada: APIClient
     /// Who is signed in on the laptop, if it isn't Ada.
     var user: APIClient?
+    /// The questions that the last pass has shown.
+    private(set) var questions: [SyncStatus.Question] = []
 
     static func run(
         allowsSlowUploads: Bool = false,
@@ -78,19 +81,28 @@ final class SyncStory: @unchecked Sendable {
     }
 
     /// Makes a pass in a new agent. Returns its problems as `PATH: CODE`, or `nil` if it failed.
+    ///
+    /// - Parameters:
+    ///   - confirms: Whether to confirm the last pass's questions, except about uploads.
+    ///   - restores: Whether to undo the deletions that it has asked about.
     @discardableResult
-    func sync(confirms: Bool = false, uploads path: String? = nil, comparesContents: Bool = false)
-        async -> [String]?
-    {
+    func sync(
+        confirms: Bool = false, restores: Bool = false, uploads path: String? = nil,
+        comparesContents: Bool = false
+    ) async -> [String]? {
         let status = await self.ada.cluster.run(on: self.laptop, timeout: .seconds(20)) {
             let (agent, client) = self.makeAgent()
             defer { client.close() }
-            if confirms { agent.confirm() }
+            for question in self.questions where question.kind != .upload {
+                if confirms { agent.answer(question.id, .confirm) }
+                if restores, question.kind == .deletions { agent.answer(question.id, .restore) }
+            }
             if let path { agent.confirmUpload(path) }
             if comparesContents { agent.verify(contents: true) }
             return await agent.runOnce()
         }
         guard let status, [.upToDate, .incomplete].contains(status.state) else { return nil }
+        self.questions = status.questions
         let hidden = status.notices.filter { $0.code.hasBytePrefix("hidden-") }
         return (status.problems + hidden).map { "\($0.path): \($0.code)" }
     }
@@ -184,5 +196,14 @@ final class SyncStory: @unchecked Sendable {
         let file = try self.tree.open(Array(path.utf8), .read)
         defer { file.close() }
         return String(decoding: try file.read(Int(file.sizeBytes()), at: 0), as: UTF8.self)
+    }
+}
+
+extension SyncAgent {
+    /// Answers the questions that the status shows, or only those of one share.
+    func answerAll(_ answer: Question.Answer, in share: String? = nil) {
+        for question in self.status.questions where question.path == share ?? question.path {
+            self.answer(question.id, answer)
+        }
     }
 }

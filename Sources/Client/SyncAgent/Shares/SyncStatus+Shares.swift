@@ -56,7 +56,7 @@ extension SyncStatus {
             self[keyPath: sum] &+= share[keyPath: sum]
         }
         for sum in [
-            \Self.pendingItems, \.problemCount, \.conflictCount, \.heldDeletions, \.ignoredCount,
+            \Self.pendingItems, \.problemCount, \.conflictCount, \.ignoredCount,
         ] {
             self[keyPath: sum] += share[keyPath: sum]
         }
@@ -64,7 +64,10 @@ extension SyncStatus {
         self.notices += inside(share.notices, \.path)
         self.problems += inside(share.problems, \.path)
         self.conflicts += inside(share.conflicts, \.self)
-        self.heldPaths += inside(share.heldPaths, \.self)
+        for var question in inside(share.questions, \.path) {
+            question.items = inside(question.items, \.self)
+            self.questions.append(question)
+        }
         self.isWatching = self.isWatching && share.isWatching
     }
 }

@@ -21,8 +21,11 @@ import Primitives
     public static let unsyncedContents = ItemError(
         code: "move-held",
         message:
-            "on the server it has content that this device lacks or can't replace, which would "
-            + "move with it; run holdfast sync confirm FOLDER to move that too, or move it back")
+            "more users can read it there, with content that this device lacks or can't replace")
+    static let losesShares = ItemError(
+        code: Self.unsyncedContents.code,
+        message:
+            "it goes from one share to another, so its edited files would lose their own shares")
     public static let permissionDenied = ItemError(
         code: "permission-denied",
         message: "permission denied on this device; check its permissions and those of its folder")
@@ -55,31 +58,27 @@ import Primitives
         message: "the patterns in .holdfastignore take too long to match it; simplify them")
     public static let noLongerIgnored = ItemError(
         code: "no-longer-ignored",
-        message: "it was ignored until its folder or .holdfastignore changed on the server; "
-            + "list it in .holdfastignore again to keep it private, "
-            + "or run holdfast sync confirm --upload PATH")
+        message: "it was ignored until its folder or .holdfastignore changed; "
+            + "list it in .holdfastignore again to keep it private")
     public static let newlyIgnored = ItemError(
         code: "newly-ignored",
-        message: ".holdfastignore was changed elsewhere, so your edits stay on this device; "
-            + "remove the pattern, or accept it with holdfast sync confirm FOLDER")
+        message: ".holdfastignore was changed elsewhere, so your edits stay on this device")
     public static let hiddenByMove = ItemError(
         code: Self.newlyIgnored.code,
         message: "its folder was moved elsewhere, and now matches .holdfastignore, so your edits "
-            + "stay on this device; remove the pattern, "
-            + "or accept it with holdfast sync confirm FOLDER")
+            + "stay on this device")
     public static let awaitsTrash = ItemError(
         code: "waiting", message: "it is waiting for space in the local trash")
     public static let localTrashFull = ItemError(
         code: "local-trash-full",
-        message: "the server no longer has this content, and the local trash is full; "
-            + "run holdfast sync confirm FOLDER to move it there anyway")
+        message: "the server no longer has this content, and the local trash is full")
 
     /// Describes a content that differs although its size and modification time don't.
-    public static func hiddenChange(_ recheck: Recheck) -> ItemError {
+    public static func hiddenChange(isCorrupt: Bool) -> ItemError {
         let (code, outcome) =
-            recheck == .routine
-            ? ("hidden-edit", "it is uploaded, and the server keeps the former one in its history")
-            : ("hidden-change", "the disk may be failing, so check its content, which is kept too")
+            isCorrupt
+            ? ("hidden-change", "the disk may be failing, so check its content, which is kept too")
+            : ("hidden-edit", "it counts as an edit, and the server keeps the former content")
         return ItemError(
             code: code,
             message: "its content has changed although its size and time haven't; \(outcome)")

@@ -32,6 +32,8 @@ public enum JobLane: CaseIterable, Sendable {
     case hash, hashLarge
     /// Changes on the server that fit into a batch request: all but large uploads.
     case send
+    /// The changes of `Plan.atomic`, all in one job.
+    case atomic
     /// Uploads of large files, one in each job.
     case upload
     /// Downloads of small files, in batches.
@@ -75,7 +77,7 @@ public enum JobLane: CaseIterable, Sendable {
     public func needsFeed(hasFailure: Bool) -> Bool {
         switch self {
         case .local, .hash, .hashLarge: false
-        case .send, .upload: true
+        case .send, .atomic, .upload: true
         case .fetch, .download, .downloadHuge: hasFailure
         }
     }
@@ -90,6 +92,7 @@ public enum JobLane: CaseIterable, Sendable {
         let requests = min(max(capacity.requestsInFlight, 2), 4)
         return switch self {
         case .local: (1, 4_096, .max)
+        case .atomic: (1, Planner.maxAtomicSteps, .max)
         case .hash: (2, 1_000, 16 << 20)
         case .hashLarge: (2, 16, 16 << 20)
         // Batches are smaller on a slow connection, since what is saved next waits for one.

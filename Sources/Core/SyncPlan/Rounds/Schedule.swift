@@ -32,8 +32,10 @@ struct Schedule {
     var busy: Set<EntryID> = []
     /// The local changes that the last plan couldn't send.
     var readOnly: [EntryID] = []
-    /// The folders whose held moves may go ahead, and the destinations that were confirmed.
-    var confirmedMoves: [EntryID: EntryID] = [:]
+    /// The last plan's questions about moves.
+    var questions: [Question] = []
+    /// Since when there are held deletions that no question has.
+    var unaskedSince: Instant?
     /// The local deletions that awaited approval after the last plan.
     var deletions: [EntryID] = []
     var busyFiles = BusyFiles()

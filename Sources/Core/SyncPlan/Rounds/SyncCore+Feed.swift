@@ -3,8 +3,6 @@ import Primitives
 extension SyncCore {
     /// How many entries of a mass change have their paths in memory at a time during recovery.
     private static let maxFlushedEntries = 4_096
-    /// After this long, an item is followed to its temporary name, since that device may be gone.
-    private static let maxTransitWait = Duration.seconds(60)
 
     private var isOwnDrive: Bool { self.trees.position.drive == self.trees.position.user }
     private var remoteRules: SyncEntry? {
@@ -52,7 +50,7 @@ extension SyncCore {
         self.trees.position.restoreGeneration = feed.position.restoreGeneration
         self.trees.position.cursor = feed.position.cursor
         self.trees.position.user = feed.position.user
-        self.isWritable = feed.isWritable
+        (self.isWritable, self.editableItems) = (feed.isWritable, feed.editableItems)
         self.serverTime = (feed.serverTime, self.now)
         self.author = (feed.position.user, feed.device, feed.serverTime)
         self.trees.setExcludedPaths(feed.excludedPaths)
@@ -60,7 +58,6 @@ extension SyncCore {
         let deleted = self.remoteDeletions
         let isTree = self.trees.apply(feed.update)
         self.noteRemoteDeletions(besides: deleted)
-        self.holdItemsInTransit(of: feed.update)
         if !old.cursor.isEmpty {
             self.distrustRestoredRules(after: oldRules, accepted: old.acceptedRules)
         }
@@ -79,24 +76,6 @@ extension SyncCore {
         let paths = self.trees.rules.excludedPaths
         guard paths != feed.excludedPaths else { return }
         effects += [.saveExclusions(old: feed.excludedPaths, new: paths), .mark(.subtree(.root))]
-    }
-
-    /// Leaves an item where it is while another device has it under a temporary name, so that the
-    /// user sees one move instead of two.
-    private mutating func holdItemsInTransit(of update: RemoteUpdate) {
-        let arrived = self.inTransit.filter {
-            self.trees[$0]?.remote.map { Planner.isTemporary(name: $0.place.name) } != true
-        }
-        for id in arrived { self.holds.hold(id, until: self.now) }
-        self.inTransit.subtract(arrived)
-        for item in update.itemsInTransit {
-            // This device's own temporary place is the synced one.
-            guard let entry = self.trees.entry(withNumber: item.stamp.number),
-                entry.synced?.place != entry.remote?.place, self.inTransit.insert(entry.id).inserted
-            else { continue }
-            let age = max(.zero, self.author.time - item.stamp.updated)
-            self.holds.hold(entry.id, until: self.now + max(.zero, Self.maxTransitWait - age))
-        }
     }
 
     /// Treats a new version of the ignore file as another user's if one may have restored it, which

@@ -27,7 +27,7 @@ extension SyncCore {
         case .deleted(let id):
             trees.update(id) {
                 // If it turns up again, this remembers that it had the synced content.
-                $0.hashAgain(.suspicious)
+                $0.hashAgain()
                 $0.local = nil
                 if $0.synced == nil, $0.sent.isEmpty { $0.localStamp = nil }
             }
@@ -37,7 +37,7 @@ extension SyncCore {
             trees.reviewExclusion(of: id)
         case .notified(let id, let isWritten):
             // Without change times, a stamp can't prove that a file is unchanged.
-            if !self.options.hasChangeTimes { trees.update(id) { $0.hashAgain(.routine) } }
+            if !self.options.hasChangeTimes { trees.update(id) { $0.hashAgain() } }
             if isWritten, trees[id]?.recheck != nil { trees.update(id) { $0.recheck = nil } }
             if isWritten { self.written.insert(id) }
         case .mayHaveChanged(let id): trees.update(id) { $0.local?.content?.hash = nil }
@@ -45,7 +45,7 @@ extension SyncCore {
         case .wrote(let id, let node, let stamp): trees.didWriteLocal(id, node, stamp: stamp)
         case .moved(let id, let place, let isAside):
             trees.didMoveLocal(id, to: place, isAside: isAside)
-            trees.update(id) { $0.hashAgain(.suspicious) }
+            trees.update(id) { $0.hashAgain() }
         case .failedToMove(let id): trees.separate(id)
         case .keptFolder(let id): trees.didKeepFolder(id)
         case .setAttributes(let id, let new, let modified):
@@ -53,18 +53,9 @@ extension SyncCore {
             // The file system may have rounded the time, and setting it may have hidden a write.
             trees.update(id) {
                 if let modified { $0.localStamp?.modified = modified }
-                $0.hashAgain(.suspicious)
+                $0.hashAgain()
             }
         }
-    }
-
-    /// Returns whether a file only seems to have moved. On a disk without birth times, a folder
-    /// that was renamed counts as another one, although it has the same inode number.
-    private func hasMovedWithFolder(_ entry: SyncEntry, to place: Place) -> Bool {
-        guard let old = entry.synced?.place, old.name == place.name, old.parent != place.parent,
-            let inode = self.trees[old.parent]?.localStamp?.inode
-        else { return false }
-        return inode == self.trees[place.parent]?.localStamp?.inode
     }
 
     private mutating func update(_ entry: SyncEntry, at place: Place, _ item: LocalItem) {
@@ -82,16 +73,9 @@ extension SyncCore {
         {
             node.content?.hash = old.hash
         }
-        if self.isCopy, self.looksMiscopied(entry, item) {
-            // The copy of the folder may have truncated this file, or be out of date. Without a
-            // synced hash, a difference is a conflict, and not an edit that replaces the server's.
-            self.trees.update(entry.id) { $0.synced?.content?.hash = nil }
-        }
         guard node != entry.local || item.stamp != entry.localStamp else { return }
-        let wasRenamed = entry.local?.place != place && !self.hasMovedWithFolder(entry, to: place)
-        let recheck = entry.recheck(finding: item, wasRenamed: wasRenamed, isCopy: self.isCopy) {
-            self.trees.entry(withInode: item.stamp.inode) != nil
-        }
+        let isCopied = self.isCopy && entry.synced?.content != nil
+        let recheck = isCopied ? .copied : entry.recheck(finding: item)
         self.trees.update(entry.id) {
             ($0.local, $0.localStamp) = (node, item.stamp)
             $0.recheck = node.content?.hash == nil ? recheck : nil
@@ -135,14 +119,5 @@ extension SyncCore {
         }
         new.isOwnerOnly = item.stamp.isOwnerOnly && (new.isOwnerOnly || !isByUmask)
         return new
-    }
-
-    /// Returns whether a file is shorter or older than the one that it should be a copy of.
-    private func looksMiscopied(_ entry: SyncEntry, _ item: LocalItem) -> Bool {
-        guard let stamp = entry.localStamp, let old = entry.local?.content, let new = item.content
-        else { return false }
-        // Archives drop fractions of a second, and FAT's times also shift with the time zone.
-        let isOlder = item.stamp.modified / 1_000_000_000 < stamp.modified / 1_000_000_000
-        return new.sizeBytes < old.sizeBytes || (isOlder && self.options.hasChangeTimes)
     }
 }

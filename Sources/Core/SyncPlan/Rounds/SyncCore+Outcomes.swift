@@ -3,8 +3,10 @@ import Primitives
 extension SyncCore {
     /// Returns the stages that record the results of a job.
     mutating func outcomeStages(of job: [SyncRound.Ended]) -> [Stage] {
-        if let first = job.first { self.schedule.active[first.intent.entry.id] = nil }
-        guard job.count > 1, case .failure(.tooLarge) = job[0].result else {
+        let lane = job.first.flatMap {
+            self.schedule.active.removeValue(forKey: $0.intent.entry.id)
+        }?.lane
+        guard job.count > 1, lane != .atomic, case .failure(.tooLarge) = job[0].result else {
             return job.map(Stage.recordOutcome)
         }
         // The files of a batch that a proxy has refused may get through in smaller ones.
@@ -18,7 +20,7 @@ extension SyncCore {
         self.schedule.busy.remove(id)
         switch ended.result {
         case .failure(let error): return self.fail(intent, error, into: &effects)
-        case .success(.hashed(let content)): self.didHash(intent, content, into: &effects)
+        case .success(.hashed(let content)): self.didHash(intent, content)
         case .success(.versions(let versions)): self.trees.didCheckHistory(id, versions: versions)
         case .success(.sent(let stamp)):
             self.didSend(intent, stamp)
@@ -29,9 +31,7 @@ extension SyncCore {
         self.holds.succeed(id, at: self.now)
     }
 
-    private mutating func didHash(
-        _ intent: Intent, _ content: Content, into effects: inout [SyncEffect]
-    ) {
+    private mutating func didHash(_ intent: Intent, _ content: Content) {
         let id = intent.entry.id
         if intent.operation == .hash(.remote), let stamp = intent.entry.remoteStamp {
             return self.trees.didHashRemote(id, version: stamp.version, hash: content.hash)
@@ -51,14 +51,11 @@ extension SyncCore {
         // Nothing showed a write, but the content is none that we know. That is either corruption
         // or a write without a trace; see `Recheck`.
         if let recheck = entry.recheck, !known.contains(content.hash) {
-            if let place = entry.local?.place, self.isMistaken(entry, hash: content.hash) {
-                // The entry's own file is gone, and the next scan finds this one as a new file.
-                self.observe(.deleted(id))
-                self.trees.update(id) { $0.localStamp?.inode = 0 }
-                return effects.append(.mark(.name(place)))
+            if recheck != .copied {
+                self.noteHiddenChange(at: intent.path, isCorrupt: recheck == .requested)
             }
-            effects.append(.reportHiddenChange(path: intent.path, recheck))
-            if recheck != .routine { self.keepBothContents(of: entry) }
+            // Without a synced content, both sides count as edited, which is a conflict.
+            if recheck != .routine { self.trees.update(id) { $0.synced?.content?.hash = nil } }
         }
         // FAT rounds and clamps times at a remount, and shifts them with the time zone.
         if !self.options.hasChangeTimes, let synced = entry.synced,
@@ -66,36 +63,6 @@ extension SyncCore {
         {
             self.trees.update(id) { $0.local?.attributes.modified = synced.attributes.modified }
         }
-    }
-
-    /// Returns whether an entry only seems to have moved, because another file has got its inode.
-    ///
-    /// Without birth times, a scan recognizes a moved file by its inode number, size and time. Some
-    /// disks renumber their inodes, and files that were written together can agree in the rest. But
-    /// corruption doesn't produce the very content of another file that has left its place.
-    private func isMistaken(_ entry: SyncEntry, hash: [UInt8]?) -> Bool {
-        guard entry.isMoved(on: .local),
-            entry.localStamp?.created == 0 || !self.options.hasPermissions
-        else { return false }
-        return self.trees.openIDs.contains { id in
-            guard let other = self.trees[id], other.synced?.content?.hash == hash else {
-                return false
-            }
-            return other.local?.place != other.synced?.place
-        }
-    }
-
-    /// Keeps a local file that may be corrupted from replacing the server's content.
-    private func keepBothContents(of entry: SyncEntry) {
-        // If it is an edit after all, the former content was never in the file's new folder, and
-        // must not be shown there. So that stays where it is, and the local file is a new one.
-        if entry.isMoved(on: .local), entry.local?.place.parent != entry.remote?.place.parent,
-            entry.remote != nil
-        {
-            return self.trees.separate(entry.id)
-        }
-        // Without a synced content, both sides count as edited, which is a conflict.
-        self.trees.update(entry.id) { $0.synced?.content?.hash = nil }
     }
 
     /// Lets the hashed part of each growing file stand for it until the next scan, so that this
@@ -149,6 +116,14 @@ extension SyncCore {
     mutating func fail(_ intent: Intent, _ error: ItemError, into effects: inout [SyncEffect]) {
         if intent.isRefusedFolderMode(error) {
             return self.trees.didRefuseFolderMode(intent.entry.id)
+        }
+        if self.trees.didRefuse(intent.operation, of: intent.entry, code: error.code) {
+            return self.holds.succeed(intent.entry.id, at: self.now)
+        }
+        // Another change of its atomic batch has failed. If this one waited as long, the two would
+        // always be sent together again.
+        if error.code == "not-applied" {
+            return self.holds.hold(intent.entry.id, until: self.now + .milliseconds(50))
         }
         self.fail(intent.entry.id, error, into: &effects)
         // A write through a memory mapping can change a file without changing its stamp.

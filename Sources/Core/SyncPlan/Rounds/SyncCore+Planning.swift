@@ -9,11 +9,8 @@ import Primitives
 // - An intent is committed before its job starts. After a crash, the next run can then tell its own
 //   work from another device's change.
 extension SyncCore {
-    private func planner(at now: Instant) -> Planner {
-        let (trees, confirmed) = (self.trees, self.schedule.confirmedMoves)
-        // These are computed only if a folder moves.
-        var packed: [EntryID: Bool]?
-        var misplaced: Set<UInt64>?
+    func planner(at now: Instant) -> Planner {
+        let trees = self.trees
         return Planner(
             trees,
             Planner.Context(
@@ -21,33 +18,34 @@ extension SyncCore {
                 user: self.author.user, device: self.author.device,
                 busy: self.schedule.busy,
                 isHeld: { [holds] in holds.contains($0, at: now) },
-                hasScannedAll: !self.folder.isDirty,
-                awaitsUpload: { [holds] id in
-                    packed = packed ?? trees.packedByGit(trees.openIDs)
-                    return packed?[id] == false || holds.problem(of: id) == .moving
-                },
-                isStuck: { [holds, folder] id in
-                    misplaced = misplaced ?? folder.misplacedInodes
-                    return holds.problem(of: id).map { $0 != .moving } == true
-                        || Self.isMisplaced(id, in: trees, misplaced ?? [])
-                },
-                isConfirmed: {
-                    confirmed[$0] != nil && confirmed[$0] == trees[$0]?.local?.place.parent
-                }))
+                hasScannedAll: !self.folder.isDirty, isStuck: self.isStuck,
+                editable: Set(self.editableItems.compactMap { trees.entry(withNumber: $0)?.id }),
+                trustsInodes: self.options.trustsInodes,
+                hasPermissions: self.options.hasPermissions))
+    }
+
+    /// Returns whether an entry's change can't be sent until the user does something.
+    private var isStuck: (EntryID) -> Bool {
+        var misplaced: Set<UInt64>?
+        return { [trees, holds, folder] id in
+            misplaced = misplaced ?? folder.misplacedInodes
+            return holds.problem(of: id).map { $0 != .moving } == true
+                || Self.isMisplaced(id, in: trees, misplaced ?? [])
+        }
     }
 
     // MARK: Deletions
 
     /// Returns the local deletions whose grace period is over, unless they wait for the user.
     func dueDeletions() -> [EntryID] {
-        let now = self.now
+        let (now, held) = (self.now, Set(self.trees.deletionGuard.held))
         return self.schedule.deletions.filter {
-            !self.holds.contains($0, at: now) && !self.trees.deletionGuard.held.contains($0)
+            !self.holds.contains($0, at: now) && !held.contains($0)
         }
     }
 
-    /// Returns the deletions among `ids`, except of what has only been moved to a place that can't
-    /// be synced, or is in a git pack that the server lacks.
+    /// Returns the deletions among `ids`, except of what may only have been moved, or is in a git
+    /// pack that the server lacks.
     ///
     /// `packedByGit` has a value only for the deletions that `git gc` explains: `true` if the
     /// server has the packs, and `false` if the deleted file may still be its only copy of the
@@ -55,10 +53,13 @@ extension SyncCore {
     func deletions(among ids: [EntryID]) -> [EntryID] {
         let misplaced = self.folder.misplacedInodes
         let packed = self.trees.position.mayBeIncomplete ? [:] : self.trees.packedByGit(ids)
+        let moved =
+            self.options.trustsInodes || ids.isEmpty
+            ? []
+            : HashedMoves(in: self.trees, busy: self.schedule.busy, isStuck: self.isStuck).sources
         return ids.filter { id in
-            guard let entry = self.trees[id], entry.awaitsApproval, packed[id] != false else {
-                return false
-            }
+            guard self.trees[id]?.awaitsApproval == true, packed[id] != false, !moved.contains(id)
+            else { return false }
             return !Self.isMisplaced(id, in: self.trees, misplaced)
         }
     }
@@ -75,32 +76,19 @@ extension SyncCore {
             .contains { $0.localStamp.map { inodes.contains($0.inode) } == true }
     }
 
-    /// Approves the `due` deletions that the scan has confirmed, or does as the user has decided.
-    mutating func approve(_ due: [EntryID], _ decision: UserRequests.Decision?) {
+    /// Approves the `due` deletions that the scan has confirmed.
+    mutating func approve(_ due: [EntryID]) {
         // The folder is a copy that lacks files. They may just not have been copied, so none is
         // deleted on the server until the user decides.
-        if self.trees.position.mayBeIncomplete, decision == nil {
+        if self.trees.position.mayBeIncomplete {
             let missing = self.deletions(among: self.trees.openIDs)
-            self.trees.position.mayBeIncomplete = !missing.isEmpty
+            self.trees.position.mayBeIncomplete =
+                self.trees.openIDs.contains { self.trees[$0]?.awaitsApproval == true }
             return self.trees.deletionGuard.hold(missing)
         }
         // While parts of the folder are yet to be scanned, a missing file may have moved there.
-        guard decision != nil || (!due.isEmpty && !self.folder.isDirty) else { return }
+        guard !due.isEmpty, !self.folder.isDirty else { return }
         let (waiting, now) = (self.deletions(among: self.trees.openIDs), self.now)
-        if let decision {
-            for id in waiting {
-                switch decision {
-                case .confirm: self.trees.approveDeletion(id)
-                case .restore: self.trees.undoDeletion(id)
-                }
-            }
-            for id in self.trees.deletionGuard.heldMoves where decision == .confirm {
-                self.schedule.confirmedMoves[id] = self.trees[id]?.local?.place.parent
-            }
-            self.trees.deletionGuard = DeletionGuard()
-            self.trees.position.mayBeIncomplete = false
-            return
-        }
         // `rm -rf` of a share's folder may remove its files before its marker. Wait until the
         // deletions stop, or the files would be deleted for all users of the share.
         guard self.isQuiet(orHolds: due) else { return }
@@ -129,8 +117,11 @@ extension SyncCore {
                 || plan.steps.contains(where: { $0.id == rules.id })
         {
             plan.steps.removeAll { $0.id != rules.id }
+            plan.atomic = []
         }
+        self.postponeDeletions(in: &plan)
         self.schedule.queues = [:]
+        for step in plan.atomic { self.schedule.queues[.atomic, default: Fifo()].append(step) }
         var ranks: [Int: [(step: Step, lane: JobLane)]] = [:]
         for step in plan.steps {
             guard let entry = self.trees[step.id] else { continue }
@@ -145,9 +136,24 @@ extension SyncCore {
             self.schedule.queues[lane, default: Fifo()].append(step)
         }
         self.schedule.readOnly = plan.readOnly
-        self.trees.deletionGuard.heldMoves = plan.heldMoves
+        self.schedule.questions = plan.questions
         self.tallyItems()
         self.runNext([.finishPlan(began: start)])
+    }
+
+    /// Lets downloads go before local deletions, so that git has its pack before it loses the loose
+    /// objects. A download that fails, as for lack of space, holds up nothing.
+    private func postponeDeletions(in plan: inout Plan) {
+        func isDeletion(_ step: Step) -> Bool {
+            step.operation == .delete(.local) && self.trees[step.id]?.remote == nil
+        }
+        guard plan.steps.contains(where: isDeletion) else { return }
+        let planned = plan.steps.filter { if case .download = $0.operation { true } else { false } }
+        let running = self.schedule.busy.filter { self.trees[$0]?.incoming != nil }
+        let isAwaited = (planned.map(\.id) + running).contains {
+            !self.holds.hasFailed($0) && !self.schedule.served.contains($0)
+        }
+        if isAwaited { plan.steps.removeAll(where: isDeletion) }
     }
 
     /// Tells the deletion guard how many items the folder has, with those that are yet to be sent.
@@ -173,9 +179,8 @@ extension SyncCore {
                 else { continue }
                 effects.append(.cancel(id, isAbandoned: true))
             } else if self.trees.ancestry(of: id, on: .local) != job.ancestry {
-                // If only a folder above it has moved, the upload resumes after that move.
-                let isAbandoned = entry?.local?.place != intent.entry.local?.place
-                effects.append(.cancel(id, isAbandoned: isAbandoned))
+                // If the file has only moved, the upload resumes once that move has been sent.
+                effects.append(.cancel(id, isAbandoned: entry?.local == nil))
             } else {
                 guard let path = self.trees.path(of: id, on: .local), path != job.path else {
                     continue
@@ -192,9 +197,10 @@ extension SyncCore {
     mutating func dispatch(into effects: inout [SyncEffect]) {
         // After a crash, the stored trees must explain what was done to the folder.
         let changesFolder = self.schedule.queues[.local]?.isEmpty == false
-        // A local move from an older plan may cross one that the user has made since.
-        if changesFolder, !self.progress.isPlanFresh {
-            self.trees.overruleCrossedMoves(hasScannedAll: !self.folder.isDirty)
+        if !self.progress.isPlanFresh {
+            // The feed may have brought a move that crosses one of an older plan.
+            self.trees.separateCrossedMoves()
+            self.schedule.queues[.atomic] = nil
         }
         effects.append(.checkStore)
         // If an excluded item were removed before its exclusion is stored, a crash would make that
@@ -250,7 +256,7 @@ extension SyncCore {
         while steps.count < limits.items, let step = self.schedule.queues[lane]?.popFirst() {
             guard let entry = self.trees[step.id],
                 self.progress.isPlanFresh || planner.isCurrent(step),
-                JobLane(step.operation, of: entry) == lane
+                JobLane(step.operation, of: entry) == lane || lane == .atomic
             else { continue }
             let sizeBytes = step.operation.sizeBytes(of: entry)
             // The size comes from the server, so the sum stops at the maximum.
@@ -271,7 +277,7 @@ extension SyncCore {
         guard let path = self.trees.path(of: entry.id, on: entry.local == nil ? .remote : .local)
         else { return self.fail(entry.id, .tooDeep, into: &effects) }
         let intent = Intent(
-            entry: entry, operation: step.operation, path: path,
+            entry: entry, operation: step.operation, path: path, conditions: step.conditions,
             isRetry: self.holds.hasFailed(entry.id))
         if step.operation == .delete(.remote), !self.isQuiet(orHolds: [entry.id]) { return }
         effects.append(self.shareCheck(for: intent) ?? .prepare(intent))
@@ -291,13 +297,15 @@ extension SyncCore {
                 of: id, replacing: intent.entry.remote?.content)
             self.schedule.busyFiles.didRead(id, at: self.now)
         }
-        intent.sent = self.trees.willSend(Step(id: id, operation: intent.operation))
+        intent.sent = self.trees.willSend(
+            Step(id: id, operation: intent.operation, conditions: intent.conditions))
         self.schedule.batch.append(intent)
     }
 
     mutating func closeJob(in lane: JobLane, steps: Int) {
         let intents = exchange(&self.schedule.batch, with: [])
         if intents.count < steps { self.schedule.isOutdated = true }
+        guard lane != .atomic || intents.count == steps else { return }
         if !intents.isEmpty { self.schedule.jobs.append((lane, intents)) }
     }
 

@@ -30,9 +30,6 @@ extension SyncCore {
     /// How often the agent tries to put a stranded file back.
     private static let releaseDelay = Duration.seconds(5)
 
-    /// The local deletions that wait for the user.
-    public var heldDeletions: Set<EntryID> { self.trees.deletionGuard.held }
-
     /// The size of the files whose downloads are running.
     public var downloadingBytes: UInt64 {
         self.schedule.active.values.filter { [.fetch, .download, .downloadHuge].contains($0.lane) }
@@ -50,7 +47,7 @@ extension SyncCore {
         var isWorking = !hasPlanned || !self.schedule.busy.isEmpty || !self.schedule.isEmpty
         if hasPlanned {
             let holds = self.holds.review(at: self.schedule.plannedAt) { [trees] in
-                trees[$0]?.isSettled == false || trees.isReturning($0)
+                trees[$0]?.isSettled == false || trees.unfinishedMoves.origins[$0] != nil
             }
             wakeAt = min(wakeAt, holds.next ?? wakeAt)
             isWorking = isWorking || holds.isWorking || self.shares.awaitsMoves
@@ -58,6 +55,9 @@ extension SyncCore {
                 wakeAt = min(wakeAt, max(time, self.schedule.nextPlan))
             }
             self.countPending()
+            let asked = self.trees.agenda.questions
+            if let time = self.reviewQuestions() { (wakeAt, isWorking) = (min(wakeAt, time), true) }
+            if self.trees.agenda.questions != asked { effects.append(.commit) }
             // A deletion that is due needs one more scan to confirm it, so start the next round
             // now.
             if !self.dueDeletions().isEmpty, !self.folder.isDirty {
@@ -94,9 +94,6 @@ extension SyncCore {
             if entry.awaitsApproval { deleted.append(id) }
         }
         self.schedule.served = self.schedule.served.filter { self.trees[$0]?.isSettled == false }
-        self.schedule.confirmedMoves = self.schedule.confirmedMoves.filter {
-            self.trees[$0.key]?.isMoved(on: .local) == true
-        }
         self.schedule.deletions = self.deletions(among: deleted)
         self.trees.deletionGuard.keep(self.schedule.deletions)
     }
@@ -105,17 +102,15 @@ extension SyncCore {
     public func forEachProblem(
         _ visit: (EntryID, _ path: @escaping () -> String, ItemError) -> Void
     ) {
-        let returning = self.trees.crossedMoves.returns.keys.filter {
-            self.trees[$0]?.isSettled == true
-        }
-        for id in self.trees.openIDs + returning.sorted() {
+        for id in self.trees.openIDs {
             guard let error = self.holds.problem(of: id), self.trees[id]?.isLeftover == false
             else { continue }
             visit(id, { self.path(of: id) }, error)
         }
         for id in self.schedule.readOnly { visit(id, { self.path(of: id) }, .readOnly) }
-        for id in self.trees.deletionGuard.heldMoves {
-            visit(id, { self.path(of: id) }, .unsyncedContents)
+        for question in self.schedule.questions {
+            let error: ItemError = question.kind == .move ? .unsyncedContents : .losesShares
+            visit(question.subject, { self.path(of: question.subject) }, error)
         }
         for (path, error) in self.folder.stranded.sorted(by: { $0.key < $1.key }) {
             visit(.root, { path }, error)

@@ -14,8 +14,6 @@ extension SyncCore {
     private static let hardLinkScanDelay = Duration.seconds(1)
     /// Periodic scans take at most one part in this many of the time.
     private static let scanShare = 20
-    /// After this time, a temporary name on the server no longer counts as a step of a move.
-    private static let maxTemporaryAge = Duration.seconds(6 * 3_600)
 
     /// Decides what to scan, and whether this round plans.
     mutating func scan(into effects: inout [SyncEffect]) {
@@ -60,30 +58,7 @@ extension SyncCore {
         {
             effects.append(.mark(.subtree(.root)))
         }
-        self.reviewTemporaryNames()
-        self.markCrossedMoves(into: &effects)
         effects.append(.scan)
-    }
-
-    /// Applies the rules to temporary names that have stayed. It reads the whole remote tree, so
-    /// only the first round of each day does it.
-    private mutating func reviewTemporaryNames() {
-        let (last, now) = (self.namesReviewed, self.author.time)
-        guard CalendarTime(last).dayNumber != CalendarTime(now).dayNumber else { return }
-        self.namesReviewed = now
-        self.trees.reviewTemporaryNames(olderThan: now + (.zero - Self.maxTemporaryAge))
-    }
-
-    /// Has the scan look at the items that this round may move back into a share, and at those
-    /// that the last one did. An edit without an event would otherwise be uploaded to the share.
-    private func markCrossedMoves(into effects: inout [SyncEffect]) {
-        guard self.progress.isPlanFresh || self.schedule.queues[.local]?.isEmpty == false else {
-            return
-        }
-        for id in Set(self.trees.crossedIDs).union(self.trees.crossedMoves.origins.keys).sorted() {
-            guard let entry = self.trees[id], let place = entry.local?.place else { continue }
-            effects.append(.mark(entry.isFolder ? .subtree(id) : .name(place)))
-        }
     }
 
     /// Holds what has changed until it is quiet, and schedules the next full scan.
@@ -136,27 +111,18 @@ extension SyncCore {
     /// Does what is due between the scan and the plan.
     mutating func maintain(into effects: inout [SyncEffect]) {
         let requests = self.round.requests
-        self.acceptIgnored(isConfirmed: requests.decision == .confirm, into: &effects)
+        let isListed = self.folder.skipped.values.joined().contains { $1.error == .newlyIgnored }
+        if isListed, self.trees.position.acceptedRules == nil {
+            effects.append(.dismiss(.newlyIgnored))
+        }
         if requests.verifies || self.now >= self.nextExpiry {
             self.nextExpiry = self.now + Self.scanInterval
+            // A share may have ended, or an upgrade been confirmed.
+            self.trees.readers = ReaderAnswers()
             effects.append(.expireTrash)
         }
         if !self.dueBeforeScan.isEmpty { self.probeUnscanned(into: &effects) }
         self.askAboutMoves(into: &effects)
-    }
-
-    /// Accepts what other users' patterns and moves hide, provided that it has been reported.
-    private func acceptIgnored(isConfirmed: Bool, into effects: inout [SyncEffect]) {
-        func isListed(_ error: ItemError) -> Bool {
-            self.folder.skipped.values.contains { $0.values.contains { $0.error == error } }
-        }
-        if isConfirmed || self.trees.position.acceptedRules == nil, isListed(.newlyIgnored) {
-            self.trees.position.acceptedRules = nil
-            effects.append(.dismiss(.newlyIgnored))
-        }
-        if isConfirmed, isListed(.hiddenByMove) {
-            effects += [.dismiss(.hiddenByMove), .acceptHidden]
-        }
     }
 }
 

@@ -17,6 +17,8 @@ public struct SyncCore {
         /// Whether the disk has change times, which FAT lacks.
         public var hasChangeTimes = true
         public var hasPermissions = true
+        /// Whether an inode and its birth time identify a file.
+        public var trustsInodes = true
         /// Whether the umask makes new folders owner-only.
         public var createsPrivateFolders = false
         /// Whether other agents sync other drives in the same folder.
@@ -33,10 +35,12 @@ public struct SyncCore {
         indirect case recordOutcome(SyncRound.Ended)
         case holdOverQuota, recover, recordAgreements, applyFeed
         case flush(ArraySlice<EntryID>)
-        case scan
+        case scan, scanEvents, commit
         case reviewScan(ScanResult)
         case awaitQuiet([EntryID])
         case adoptPrefixes, reviewTransfers, maintain, approveDeletions, plan
+        case decide(deletions: [EntryID], Question.Answer)
+        case restore([EntryID])
         case finishPlan(began: Instant)
         case dispatch
         case fill(JobLane, permits: Int)
@@ -55,15 +59,13 @@ public struct SyncCore {
     var holds = Holds()
     var schedule = Schedule()
     var shares: ShareWaits
-    /// The entries that another device is moving in several steps.
-    var inTransit: Set<EntryID> = []
     var isWritable = true
+    /// The numbers of the items that the user may edit, although the folder isn't writable.
+    var editableItems: [UInt64] = []
     /// The server's clock at an instant.
     var serverTime: (time: Timestamp, at: Instant)
     var nextFullScan: Instant
     var nextExpiry = Instant(nanoseconds: 0)
-    /// When the temporary names on the server were last reviewed.
-    var namesReviewed: Timestamp
     var fullScanDuration = Duration.zero
     /// Whether a file with hard links has changed since the last full scan.
     var hasMissedLinks = false
@@ -88,8 +90,6 @@ public struct SyncCore {
         self.trees = trees
         self.options = options
         self.author = author
-        // A round comes before each digest, so an earlier run has reviewed them on that day.
-        self.namesReviewed = trees.position.digestChecked
         self.shares = ShareWaits(lastDeletion: now)
         self.serverTime = (author.time, now)
         self.nextFullScan = now
@@ -106,6 +106,10 @@ public struct SyncCore {
         self.now = now
         switch input {
         case .roundBegan(let round): self.begin(round, into: &effects)
+        case .eventsArrived:
+            // Before the first round, everything is marked anyway.
+            guard !self.trees.isNew else { return }
+            self.runNext((self.schedule.isFirstRound ? [.recover] : []) + [.scanEvents, .commit])
         case .revoked:
             guard !self.trees.position.cursor.isEmpty else { return }
             effects += [.mark(.subtree(.root)), .scan]
@@ -140,15 +144,14 @@ public struct SyncCore {
         invariant(self.isBetweenRounds, "a round ends before the next one begins")
         self.round = round
         self.author.time = self.serverTime.time + (self.now - self.serverTime.at)
-        // Confirmations come first, so that they don't cover what this round changes.
-        if round.requests.decision == .confirm { effects.append(.waiveTrashLimit) }
-        effects += round.requests.uploads.map { .allowUpload(path: $0) }
+        // Answers come first, so that they cover only what earlier rounds have asked.
+        let decisions = self.takeAnswers(into: &effects)
         for lane in round.freedLanes { self.schedule.running[lane, default: 0] -= 1 }
         var stages = round.jobs.flatMap { self.outcomeStages(of: $0) } + [.holdOverQuota]
         // The agent's own work is recorded first. In the feed, it would look like another user's.
         if self.schedule.isFirstRound { stages.append(.recover) }
         // The scan is the last to change a tree, so that the plan sees the newest local state.
-        stages += [.applyFeed, .scan, .adoptPrefixes, .reviewTransfers, .maintain]
+        stages += [.applyFeed, .scan, .adoptPrefixes, .reviewTransfers, .maintain] + decisions
         self.runNext(stages + [.approveDeletions, .plan, .dispatch, .startJobs, .summarize])
     }
 
@@ -164,15 +167,16 @@ public struct SyncCore {
         case .recordAgreements: Planner.recordAgreements(in: self.trees)
         case .applyFeed: if let feed = self.round.feed { self.apply(feed, into: &effects) }
         case .scan: self.scan(into: &effects)
+        case .scanEvents: effects += [.mark(.events), .scan]
+        case .commit: effects.append(.commit)
         case .reviewScan(let scan): self.review(scan, into: &effects)
         case .awaitQuiet(let ids): _ = self.isQuiet(orHolds: ids)
         case .adoptPrefixes: self.adoptPrefixes(into: &effects)
         case .reviewTransfers: self.reviewTransfers(into: &effects)
         case .maintain: self.maintain(into: &effects)
-        case .approveDeletions:
-            if self.progress.isPlanFresh {
-                self.approve(self.dueBeforeScan, self.round.requests.decision)
-            }
+        case .decide(let deletions, let answer): self.decide(deletions, answer, into: &effects)
+        case .restore(let deletions): self.restore(deletions)
+        case .approveDeletions: if self.progress.isPlanFresh { self.approve(self.dueBeforeScan) }
         case .plan: if self.progress.isPlanFresh { self.plan() }
         case .finishPlan(let start):
             self.schedule.didPlan(from: start, to: self.now)

@@ -36,8 +36,6 @@ public enum SyncEffect {
     /// Tells a running upload the new path of its file, which it checks before it commits.
     case relocate(EntryID, path: String)
     case logSent(Intent)
-    /// Tells the user that a content differs although nothing shows a write.
-    case reportHiddenChange(path: String, Recheck)
     case removeDownload(EntryID)
     /// Creates the agent's own files if they are missing.
     case repairLayout
@@ -48,7 +46,7 @@ public enum SyncEffect {
     case dismiss(ItemError)
     case acceptHidden
     case pruneFormerRules
-    case waiveTrashLimit
+    case waiveTrashLimit(for: [EntryID])
     case restoreTrashLimit
     case expireTrash
     /// The answer is `trashReviewed`.
@@ -63,7 +61,7 @@ public enum SyncEffect {
     case publishUnsent(Set<Content>, MoveReport, asOf: Instant)
     /// The answer is `movesReported`, and another round follows if it changes.
     case askAboutMoves(asOf: Instant)
-    /// UserRequests a round with a new pass of the feed, and with this time as its `feedAsOf`.
+    /// Requests a round with a new pass of the feed, and with this time as its `feedAsOf`.
     case readFeed(asOf: Instant)
     /// Durably replaces the trees with empty ones that record a revocation.
     case commitRevocation
@@ -89,6 +87,7 @@ public struct Intent: Sendable {
     public let operation: Operation
     /// The entry's local path, or its remote one if it has none.
     public let path: String
+    public var conditions: [Condition] = []
     var sent: SentChange?
     /// Whether to hash what a growing file has so far.
     public var isPrefix = false
@@ -98,6 +97,9 @@ public struct Intent: Sendable {
     public var isRetry = false
 
     public var sizeBytes: UInt64 { self.operation.sizeBytes(of: self.entry) }
+
+    /// Whether the file must be read from the disk itself, and not from a cache.
+    public var bypassesCache: Bool { self.entry.recheck == .requested }
 
     /// Whether it uploads or downloads content.
     public var isTransfer: Bool {

@@ -3,6 +3,9 @@ import Primitives
 /// An input of a `SyncCore`.
 public enum SyncInput {
     case roundBegan(SyncRound)
+    /// The folder has changed, but no round can begin, because the server doesn't answer. Scanning
+    /// each step shows what the end state can't: that a file was saved, and then renamed.
+    case eventsArrived
     /// The server has marked the share as revoked.
     case revoked
     /// All effects so far have been performed, so the next stage may run.
@@ -56,9 +59,10 @@ public enum SyncInput {
 
 /// What the user has asked for.
 @Memberwise public struct UserRequests: Equatable, Sendable {
-    public enum Decision: Sendable { case confirm, restore }
-
-    public var decision: Decision?
+    /// The answers by the IDs of their questions.
+    public var answers: [String: Question.Answer] = [:]
+    /// Whether the user has seen the notices about hidden changes.
+    public var dismisses = false
     /// The paths at and below which formerly ignored files may be uploaded.
     public var uploads: [String] = []
     public var verifies = false
@@ -77,6 +81,8 @@ public enum SyncInput {
     public var serverTime: Timestamp
     public var device: String
     public var excludedPaths: [String] = []
+    /// The numbers of the items that the user may edit, although the folder isn't writable.
+    public var editableItems: [UInt64] = []
 }
 
 /// What is known about the local folder besides its tree.

@@ -3,6 +3,7 @@ import IORuntime
 import Primitives
 import Settings
 import SyncAgent
+import SyncPlan
 
 /// `holdfast sync`: keeps local folders in sync with drives.
 ///
@@ -53,12 +54,13 @@ struct SyncCommand {
         },
         Verb("resume", "[FOLDER]") { try await Self($0).setPaused(false) },
         Verb(
-            "confirm", "[FOLDER] [--upload] [--quiet]",
-            help: "let held changes through; --upload PATH sends formerly ignored files"
+            "confirm", "[ID|PATH] [--upload] [--quiet]",
+            help: "ID: let held changes through; --upload PATH sends formerly ignored files"
         ) { try await Self($0).confirm() },
-        Verb("restore", "[FOLDER] [--quiet]", help: "undo held deletions") {
-            try await Self($0).decide(SyncControl.Request.restore)
+        Verb("restore", "[ID|PATH] [--quiet]", help: "ID: undo held deletions, or a held move") {
+            try await Self($0).answer(.restore)
         },
+        Verb("dismiss", "[FOLDER] [--quiet]") { try await Self($0).dismiss() },
         Verb(
             "verify", "[FOLDER] [--quiet]",
             help: "read every file, to find any that the disk has corrupted"
@@ -95,7 +97,8 @@ struct SyncCommand {
         deletes the copy (--keep current), or renames it over the file (--keep copy).
 
         Deleting more than 1,000 items, or more than half of the folder, is held until
-        you run sync confirm or sync restore.
+        you run sync confirm or sync restore. Each such question has an ID, which sync
+        status shows with its items. sync dismiss removes the notices about files.
 
         What sync deletes or replaces on this device is kept for 7 days:
           sync trash [list] [PATH] [--json]  list time, size, ID and path
@@ -104,8 +107,8 @@ struct SyncCommand {
 
         sync status --json prints one line per folder: {"folder", "remote", "state",
         "verified", "files", "sizeBytes", "pendingItems", "pendingBytes", "transfers",
-        "problems", "conflicts", "heldDeletions", …}. The state is up-to-date, scanning,
-        syncing, incomplete, error (see "error"), paused or not-running.
+        "problems", "conflicts", "heldDeletions", "questions", …}. The state is
+        up-to-date, scanning, syncing, incomplete, error, paused or not-running.
 
         """
 
@@ -170,44 +173,9 @@ struct SyncCommand {
         }
     }
 
-    private func confirm() async throws {
-        guard self.options.flag("upload") else {
-            return try await self.decide(SyncControl.Request.confirm)
-        }
-        guard !self.operands.isEmpty else {
-            throw CommandError.usage("sync confirm requires a path")
-        }
-        try await self.decide(SyncControl.Request.upload, isPerFile: true)
-    }
-
-    /// Makes a pass with a request about the operand, or else about the whole folder.
-    private func decide(_ request: (String) -> SyncControl.Request, isPerFile: Bool = false)
-        async throws
-    {
-        let folder = try await self.holdingFolder()
-        let path = await self.registry.resolve(self.operands.first ?? folder.path)
-        let inner = folder.relativePath(path)
-        // A decision covers a whole drive: the folder's, or that of a share in it. Accepting
-        // `confirm docs/a.txt` would let through more than the user has named.
-        if !inner.isEmpty, !isPerFile {
-            let shares = try await self.withTree(at: folder.path) {
-                try ShareFolders($0).markedNames()
-            }
-            let share = shares.first {
-                folder.includesShares && SyncedFolder.isPath(inner, within: $0)
-            }
-            guard share == inner else {
-                let whole = share.map { "\(folder.path)/\($0)" } ?? folder.path
-                throw CommandError.usage(
-                    "held changes are decided all at once; name \(TransferText.printable(whole))")
-            }
-        }
-        try await self.pass(request(inner), folder)
-    }
-
     /// Has the folder's process carry out a request, and waits until it is done. If there is no
     /// such process, makes a pass in this one.
-    private func pass(_ request: SyncControl.Request, _ folder: SyncedFolder) async throws {
+    func pass(_ request: SyncControl.Request, _ folder: SyncedFolder) async throws {
         let (control, environment) = (SyncControl(folder, self.registry), self.registry.environment)
         guard var report = try await control.send(request) else {
             let process = SyncProcess(folder, pass: request, self.options, self.registry)
@@ -281,7 +249,7 @@ struct SyncCommand {
         return true
     }
 
-    private func report(of folder: SyncedFolder, _ request: SyncControl.Request = .status)
+    func report(of folder: SyncedFolder, _ request: SyncControl.Request = .status)
         async throws -> SyncReport
     {
         var last = (try await self.registry.lastReport(of: folder) ?? SyncReport(folder))
@@ -296,16 +264,6 @@ struct SyncCommand {
             last.error = "\(error)"
             return last
         }
-    }
-
-    /// Returns the selected folder, or among several the only one with held changes.
-    private func holdingFolder() async throws -> SyncedFolder {
-        var holding: [SyncedFolder] = []
-        for folder in try await self.selectedFolders()
-        where try await self.report(of: folder).awaitsConfirmation {
-            holding.append(folder)
-        }
-        return holding.count == 1 ? holding[0] : try await self.selectedFolder()
     }
 
     private func resolve() async throws {

@@ -2,6 +2,7 @@ import Formats
 import IORuntime
 import Primitives
 import SyncAgent
+import SyncPlan
 
 /// The control socket of the process that syncs a folder. Each connection carries one request, and
 /// one `SyncReport` in response.
@@ -13,8 +14,9 @@ struct SyncControl: Sendable {
         case verify
         /// Like `verify`, but also read every file.
         case compareContents
-        /// Decide for the drive that a relative path is in, or for all if that is empty.
-        case confirm(String), restore(String)
+        case answer(id: String, Question.Answer)
+        /// Remove the notices about hidden changes.
+        case dismiss
         /// Upload the formerly ignored files at or below a path relative to the folder.
         case upload(String)
         /// Add the state of a relative path to the report.

@@ -204,9 +204,9 @@ extension SyncAgent {
         case .status, .state, .reload: break
         case .verify: self.verify()
         case .compareContents: self.verify(contents: true)
-        case .confirm(let path): self.confirm(at: path)
+        case .answer(let id, let answer): self.answer(id, answer)
         case .upload(let path): self.confirmUpload(path)
-        case .restore(let path): self.restoreDeletions(at: path)
+        case .dismiss: self.dismissNotices()
         }
     }
 }

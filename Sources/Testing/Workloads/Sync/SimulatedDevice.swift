@@ -4,6 +4,7 @@ import Primitives
 import SimulatedRuntime
 import Simulation
 import SyncAgent
+import SyncPlan
 
 /// A machine with a synced folder, its agent and its user.
 ///
@@ -171,18 +172,18 @@ final class SimulatedDevice: @unchecked Sendable {
         for notice in status.notices where notice.code == "share-removed" {
             self.user.include(notice.path)
         }
-        let codes = status.problems.map(\.code)
-        if codes.contains("no-longer-ignored") { agent.confirmUpload("") }
-        // Confirming lets a busy file's old content move into a share, so the user waits instead.
-        let confirmsMove = codes.contains("move-held") && !codes.contains("busy")
-        if confirmsMove || codes.contains(where: ["local-trash-full", "newly-ignored"].contains) {
-            self.simulator.note(self.machine.name, "user confirms")
-            return agent.confirm()
+        for question in status.questions {
+            // Confirming lets a busy file's old content move into a share, so the user waits instead.
+            if question.kind == .move, status.problems.contains(where: { $0.code == "busy" }) {
+                continue
+            }
+            let restores =
+                question.kind == .deletions && !self.scenario.hasOneWriter
+                && self.random.chance(0.5)
+            self.simulator.note(
+                self.machine.name, "user \(restores ? "restores" : "confirms") \(question)")
+            agent.answer(question.id, restores ? .restore : .confirm)
         }
-        guard status.heldDeletions > 0 else { return }
-        let confirms = self.scenario.hasOneWriter || self.random.chance(0.5)
-        self.simulator.note(self.machine.name, "user \(confirms ? "confirms" : "restores")")
-        if confirms { agent.confirm() } else { agent.restoreDeletions() }
     }
 
     /// Checks that each file in the local trash has a record, and the content that was synced.

@@ -6,6 +6,7 @@ import Primitives
 import SimulatedRuntime
 import Simulation
 import SyncAgent
+import SyncPlan
 import Synchronization
 import TestSupport
 import Testing
@@ -108,7 +109,7 @@ struct SyncShareTests {
             for path in order {
                 try story.removeAll("\(Self.share)/\(path)")
                 try await story.pause(.seconds(1))
-                agent.confirm()
+                agent.answerAll(.confirm)
                 try await story.pause(.seconds(8))
             }
             try story.removeAll(Self.share)
@@ -218,7 +219,7 @@ struct SyncShareTests {
             try await story.wait { agent.status.heldDeletions == 12 }
             try story.removeAll("own")
             try await story.wait { agent.status.heldDeletions == 43 }
-            agent.confirm(at: Self.share)
+            agent.answerAll(.confirm, in: Self.share)
             try await story.wait { try await owner.names()[0] == ["a"] }
             #expect(agent.status.heldDeletions == 31 && agent.status.verified == nil)
         }
@@ -329,7 +330,7 @@ struct SyncShareTests {
 
             story.laptop.durations.lanes[.disk] = nil
             try await story.pause(.seconds(40))
-            agent.confirm(at: Self.share)
+            agent.answerAll(.confirm, in: Self.share)
             try await story.pause(.seconds(2))
             #expect(agent.status.state == (hasEdit ? .incomplete : .upToDate))
             if emptiesFolder {
@@ -447,7 +448,7 @@ struct SyncShareTests {
                 agent.status.heldDeletions == 11
                     && agent.status.problems.map(\.code) == ["stray-share"]
             }
-            agent.confirm(at: Self.share)
+            agent.answerAll(.confirm, in: Self.share)
             try await story.pause(.seconds(5))
             #expect(agent.status.heldDeletions == 11)
             let file = await agent.state(
