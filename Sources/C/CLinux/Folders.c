@@ -16,6 +16,7 @@
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
+#include <time.h>
 #include <unistd.h>
 
 // Does what openat2 does below, by opening each name in the folder that the last one led to.
@@ -146,6 +147,48 @@ bool holdfast_is_local(int descriptor) {
            type == OVERLAYFS_SUPER_MAGIC || type == ECRYPTFS_SUPER_MAGIC;
 }
 
+// Removes a name, unless a program has just saved another file under it. Checking before unlinkat
+// would leave a moment in which that save is lost, so the entry is set aside and checked there.
+static int unlink_if_same(int folder, const char *name, const struct stat *expected) {
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    // Sync ignores names with this prefix.
+    char aside[NAME_MAX];
+    snprintf(aside, sizeof aside, ".holdfast-tmp-unlink-%lx-%llx-%lx", syscall(SYS_gettid),
+             (long long)now.tv_sec, (long)now.tv_nsec);
+    if (renameat(folder, name, folder, aside) != 0) return errno == ENOENT ? 0 : -errno;
+    struct stat found;
+    if (fstatat(folder, aside, &found, AT_SYMLINK_NOFOLLOW) != 0 ||
+        found.st_ino != expected->st_ino) {
+        // With EEXIST, a still later save has replaced it.
+        if (linkat(folder, aside, folder, name, 0) != 0 && errno != EEXIST) {
+            renameat(folder, aside, folder, name);
+            return 0;
+        }
+    }
+    unlinkat(folder, aside, 0);
+    return 0;
+}
+
+// Does without RENAME_NOREPLACE, which NFS lacks. A new link fails if its name exists.
+static int rename_by_link(int source, const char *from, int target, const char *to) {
+    struct stat moved;
+    if (fstatat(source, from, &moved, AT_SYMLINK_NOFOLLOW) != 0) return -errno;
+    if (!S_ISDIR(moved.st_mode)) {
+        if (linkat(source, from, target, to, 0) == 0) {
+            int result = unlink_if_same(source, from, &moved);
+            if (result != 0) unlink_if_same(target, to, &moved);
+            return result;
+        }
+        if (errno != EPERM && errno != EMLINK && errno != EOPNOTSUPP && errno != ENOSYS)
+            return -errno;
+    }
+    // A folder can replace only an empty folder. For a file that can't be linked, this is a race.
+    if (fstatat(target, to, &(struct stat){0}, AT_SYMLINK_NOFOLLOW) == 0) return -EEXIST;
+    if (errno != ENOENT) return -errno;
+    return renameat(source, from, target, to) == 0 ? 0 : -errno;
+}
+
 int holdfast_rename(int source, const char *from, int target, const char *to, bool exchanges) {
     unsigned flags = exchanges ? RENAME_EXCHANGE : RENAME_NOREPLACE;
     if (renameat2(source, from, target, to, flags) == 0) return 0;
@@ -153,10 +196,7 @@ int holdfast_rename(int source, const char *from, int target, const char *to, bo
     int error = errno;
     if (is_missing() && renameat2(-1, "", -1, "", flags) != 0 && is_missing()) error = EINVAL;
     if (error != EINVAL || exchanges) return -error;
-    // NFS has no RENAME_NOREPLACE.
-    if (fstatat(target, to, &(struct stat){0}, AT_SYMLINK_NOFOLLOW) == 0) return -EEXIST;
-    if (errno != ENOENT) return -errno;
-    return renameat(source, from, target, to) == 0 ? 0 : -errno;
+    return rename_by_link(source, from, target, to);
 }
 
 int holdfast_copy_file(int source, int folder, const char *name) {
