@@ -158,6 +158,14 @@ extension SyncCommand {
             _ = try await RemoteFolder.open(path, createsMissing: true, client: client)
             if !self.options.flag("quiet") { ErrorLine.note("created \(path) on the server") }
         }
+        if local == nil {
+            // The folder's own mode isn't synced, so on another device it may be private.
+            try await self.registry.withFiles { try $0.makeDirectoryDurably(folder.path) }
+            do { try await self.withTree(at: folder.path) { try $0.makePrivate([]) } } catch {
+                // FAT has no modes.
+                ErrorLine.note("other users of this machine may be able to read it: \(error)")
+            }
+        }
         try await self.registry.withFiles { try $0.makeDirectoryDurably(folder.statePath) }
     }
 
