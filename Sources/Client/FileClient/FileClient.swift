@@ -8,6 +8,7 @@
 // Caches/ downloads through a cache node. Large files take `PartUpload` and `PartDownload`.
 
 import Cryptography
+import HTTPSyntax
 import IORuntime
 import Synchronization
 
@@ -20,6 +21,9 @@ import Synchronization
 /// Any operation can throw `.refused` if an edge rejects it, `.retriesExhausted` if no edge
 /// completes it, or `.malformedResponse`.
 package final class FileClient: Sendable {
+    /// The release that the client names in its requests, such as `0.4.0`.
+    package static let release = Release.current.description
+
     package let objects: ObjectClient
     package let versions: VersionClient
     package let signedURLs: SignedURLClient

@@ -22,6 +22,8 @@ package struct SyncReport: Codable, Equatable, Sendable {
     package let folder: String
     package let remote: String
     package let device: String
+    /// The release of the process that syncs the folder, or of this program if there is none.
+    package var release = RunningRelease.current
     package var state: State
     /// Why nothing can be synced, in the state `error`.
     package var error: String?
@@ -93,6 +95,7 @@ package struct SyncReport: Codable, Equatable, Sendable {
         var report = self
         report.state = isPaused ? .paused : .notRunning
         report.error = nil
+        report.release = .current
         report.transfers = []
         // Without an agent nothing is scanned, so `warnings` must not mention periodic scans.
         report.isWatching = true
@@ -146,7 +149,7 @@ package struct SyncReport: Codable, Equatable, Sendable {
 
     /// Returns the folder's paragraph in `sync status`.
     package func text(_ folder: SyncedFolder) -> String {
-        var lines = [self.headline]
+        var lines = [self.headline] + self.release.warnings
         if let time = self.verified.map(ListTime.zoned) {
             let isCurrent = self.state == .upToDate
             lines.append(

@@ -217,7 +217,7 @@ def test_install_writes_a_service_that_systemd_accepts(ada):
     check = subprocess.run(["systemd-analyze", "verify", unit], capture_output=True, text=True, timeout=60)
     assert (check.returncode, unit.name in check.stderr) == (0, False), check
     command = shlex.split(re.search("^ExecStart=(.*)", unit.read_text(), re.M)[1].replace("%%", "%"))
-    assert command == [f":{os.path.realpath(PROGRAM)}", "sync", str(folder)]
+    assert command == [f":{PROGRAM}", "sync", str(folder)]
     ada.run(*command[1:], "--once")
 
     ada.run("sync", "remove", folder)

@@ -29,7 +29,7 @@ struct SyncUnit {
 
     /// Writes the unit file, and starts the service now and at every login.
     func install(_ options: ParsedOptions) async throws {
-        guard let program = ProgramEnvironment.executablePath else {
+        guard let program = try await self.registry.withFiles({ _ in Self.program() }) else {
             throw CommandError.failed("cannot find the path of this program")
         }
         let text = self.text(program: program, options)
@@ -58,6 +58,32 @@ struct SyncUnit {
             ErrorLine.note("\(error)")
         }
         try await self.registry.withFiles { files in try files.remove(self.path) }
+    }
+
+    /// Returns the absolute path by which this program was called. Blocks.
+    ///
+    /// An upgrade moves the link `/usr/local/bin/holdfast` from `/opt/holdfast-0.3.0` to the new
+    /// release. A service with the link's target would run the old one until that is deleted.
+    private static func program() -> String? {
+        guard let real = ProgramEnvironment.executablePath else { return nil }
+        let called = CommandLine.arguments.first ?? ""
+        let directories = (ProgramEnvironment.variable("PATH") ?? "").splitBytes(separator: ":")
+        let candidates = called.containsByte("/") ? [called] : directories.map { "\($0)/\(called)" }
+        for path in candidates.map(InitCommand.absolute)
+        where ProgramEnvironment.realPath(path) == real {
+            var names = path.splitBytes(separator: "/").filter { $0 != "." }
+            // What ".." means depends on the links before it.
+            if let last = names.lastIndex(of: "..") {
+                let start = "/" + names[...last].joined(separator: "/")
+                guard let resolved = ProgramEnvironment.realPath(start) else { continue }
+                names = resolved.splitBytes(separator: "/") + names[(last + 1)...]
+            }
+            // A link such as /proc/self/exe or /dev/fd/3 means something else to each process.
+            if names.first != "proc", names.first != "dev" {
+                return "/" + names.joined(separator: "/")
+            }
+        }
+        return real
     }
 
     private func text(program: String, _ options: ParsedOptions) -> String {
