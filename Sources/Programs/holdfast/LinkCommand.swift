@@ -10,8 +10,8 @@ enum LinkCommand {
             \(Self.verbs.usage(of: "link"))
 
             In a bucket, create a URL that anyone can use until it expires or is revoked.
-            For links to a drive, see holdfast help drives. To request files, use
-            holdfast link FOLDER --upload [--label TEXT].
+            For links to a drive or a synced file, see holdfast help drives. To request
+            files, use holdfast link FOLDER --upload [--label TEXT].
 
             \(Self.verbs.summaries)
 

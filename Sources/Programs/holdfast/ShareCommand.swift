@@ -19,6 +19,7 @@ enum ShareCommand {
             time, and the folder that grants it. A role on a folder applies to
             everything in it. To share without an account, see holdfast help drives.
             What others share with you appears in your sync clients once you accept it.
+            PATH may be in a synced folder; see holdfast help synced-paths.
 
               --role ROLE        the role that the user or team NAME gets:
                                    viewer    can read (default)
@@ -37,8 +38,7 @@ enum ShareCommand {
 
     private static let verbs: [Verb] = [
         Verb("", "PATH [--json]") { call in
-            let drives = try await call.drives()
-            let file = try await drives.file(named: call.operands[0])
+            let (file, drives) = try await call.syncedOrRemoteFile(isReadOnly: true)
             let access = try await drives.fetch(API.listAccess(file.id, about: file.path))
             try Self.list(Self.rows(of: access, to: file), call)
         },
@@ -75,8 +75,10 @@ enum ShareCommand {
             """,
         parser: ClientCommand.parser(operands: 2...2, operandName: "PATH or NAME"),
         run: { options, environment in
-            let drives = try await ClientCommand.drives(options, environment, for: "unshare")
-            let file = try await drives.file(named: options.operands[0])
+            let call = Invocation(
+                command: "unshare", operands: options.operands, options: options,
+                environment: environment)
+            let (file, drives) = try await call.syncedOrRemoteFile(isReadOnly: false)
             let user = options.operands[1]
             try await drives.send(API.deleteGrant(file.id, user, about: file.path))
             guard let other = try await Self.grant(of: user, on: file, drives) else {
@@ -110,8 +112,7 @@ enum ShareCommand {
         if call.options.flag("json") { throw CommandError.option("json", requires: "a listing") }
         let role = try Self.role(call.options, default: .viewer)
         let expires = try Self.expiry(call.options, now: call.environment.wallClock)
-        let drives = try await call.drives()
-        let file = try await drives.file(named: call.operands[0])
+        let (file, drives) = try await call.syncedOrRemoteFile(isReadOnly: false)
         let grant = Requests.Grant(username: user, role: role.rawValue, expiresAt: expires)
         try await drives.send(API.setGrant(file.id, body: grant, about: file.path))
         // The recipient may not see the folders above the item, so their path differs.

@@ -33,7 +33,10 @@ struct ShareLinkCommand {
     private init(_ call: Invocation) async throws {
         let wanted = try await Self.wanted(call.options, call.environment)
         let (path, drives) = (call.operands[0], try await call.drives())
-        guard let file = try await drives.find(try await drives.resolve(path).description) else {
+        var file = try await SyncedOperand.file(
+            named: path, isReadOnly: call.options.flag("list"), call.fileClient(), call.environment)
+        if file == nil { file = try await drives.find(try await drives.resolve(path).description) }
+        guard let file else {
             throw CommandError.usage(
                 "\(path) is not in a drive that you can access; links to buckets require an "
                     + "access key (HOLDFAST_KEY)")

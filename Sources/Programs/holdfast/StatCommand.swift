@@ -12,6 +12,7 @@ enum StatCommand {
             Show the size, modification time, ETag, content type, checksums and headers of
             each file, the totals of a drive's folder, or the creation time of a bucket. If
             a path doesn't exist, the others are still shown and the exit status is 4.
+            PATH may be in a synced folder; see holdfast help synced-paths.
 
               --json             print one JSON object per line; see holdfast help json
 
@@ -22,8 +23,18 @@ enum StatCommand {
             flags: ["json"], operands: 1...Int.max, operandName: "PATH"),
         run: { options, environment in
             let client = try await ClientCommand.client(options, environment)
-            let paths = try await ClientCommand.paths(options.operands, client)
-            var status = ExitStatus.success
+            var (operands, status) = ([String](), ExitStatus.success)
+            for text in options.operands {
+                do {
+                    let synced = try await SyncedOperand.file(
+                        named: text, isReadOnly: true, client, environment)
+                    operands.append(synced.map { "/" + $0.path } ?? text)
+                } catch let error as CommandError where error.exitStatus == ExitStatus.notFound {
+                    ErrorLine.write("\(error)")
+                    status = ExitStatus.notFound
+                }
+            }
+            let paths = try await ClientCommand.paths(operands, client)
             for (number, path) in paths.enumerated() {
                 do {
                     let isJSON = options.flag("json")

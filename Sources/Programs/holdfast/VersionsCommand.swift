@@ -24,7 +24,8 @@ enum VersionsCommand {
         Verb(
             "[list]", "PATH [--json]",
             help: "list versions, newest first: time, size, ID and key; * marks current "
-                + "versions. PATH is a file in a drive, or BUCKET[/PREFIX]", run: Self.list),
+                + "versions. PATH is a file in a drive or synced folder, or BUCKET[/PREFIX]",
+            run: Self.list),
         Verb(
             "restore", "PATH [--version ID]",
             help: "make a version current, keeping the one that it replaces. Without "
@@ -59,8 +60,11 @@ enum VersionsCommand {
         case inBucket(RemotePath, FileClient)
     }
 
-    private static func target(_ call: Invocation) async throws -> Target {
+    private static func target(_ call: Invocation, isReadOnly: Bool) async throws -> Target {
         let client = try await call.fileClient()
+        let synced = try await SyncedOperand.file(
+            named: call.operands[0], isReadOnly: isReadOnly, client, call.environment)
+        if let synced, let drives = client.drives { return .inDrive(synced, drives) }
         let path = try await ClientCommand.path(call.operands[0], client)
         guard let drives = client.drives, path.home != .bucket else {
             return .inBucket(path, client)
@@ -69,8 +73,9 @@ enum VersionsCommand {
     }
 
     /// Resolves the operand, which in a drive must be a file outside the trash.
-    private static func file(_ call: Invocation) async throws -> Target {
-        let (place, target) = (call.operands[0], try await Self.target(call))
+    private static func file(_ call: Invocation, isReadOnly: Bool = false) async throws -> Target {
+        let target = try await Self.target(call, isReadOnly: isReadOnly)
+        let place = call.operands[0]
         guard case .inDrive(let file, _) = target else { return target }
         guard !file.isFolder else {
             throw CommandError.usage("\(place) is a folder; in a drive, versions requires a file")
@@ -86,7 +91,8 @@ enum VersionsCommand {
         _ call: Invocation, for verb: String
     ) async throws -> (RemotePath, FileClient) {
         let place = call.operands[0]
-        guard case .inBucket(let path, let client) = try await Self.target(call) else {
+        let target = try await Self.target(call, isReadOnly: true)
+        guard case .inBucket(let path, let client) = target else {
             throw CommandError.usage(
                 "\(place): drives always keep versions; \(verb) only works on buckets")
         }
@@ -131,7 +137,7 @@ enum VersionsCommand {
     private static func list(_ call: Invocation) async throws {
         let isJSON = call.options.flag("json")
         let isWritten =
-            switch try await Self.file(call) {
+            switch try await Self.file(call, isReadOnly: true) {
             case .inDrive(let file, let drives):
                 Self.write(try await drives.versions(of: file), isJSON: isJSON)
             case .inBucket(let path, let client): try await Self.list(path, client, isJSON: isJSON)
