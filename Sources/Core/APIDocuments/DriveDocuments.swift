@@ -65,7 +65,7 @@ import Primitives
     public let time: String
     @Omittable public var snapshot: String?
     @Omittable public var lockState: String?
-    /// For a viewer of the folder, the IDs of the items in it that they may edit.
+    /// The IDs of the items in the folder that its viewer may edit.
     @Omittable public var editable: [String]?
 
     @Memberwise public struct Entry: APIDocument {
