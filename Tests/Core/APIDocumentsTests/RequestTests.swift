@@ -56,7 +56,7 @@ import Testing
         (#"{"changes": [1]}"#, "changes", "changes[0] must be an object"),
         (
             #"{"chnages": []}"#, "chnages",
-            "chnages is not a field of this request. Use only restore_generation, changes"
+            "chnages is not a field of this request. Use only restore_generation, atomic, changes"
         ),
         (
             #"{"changes": [{"action": "put"}, {"action": "put", "size": -1}]}"#, "size",

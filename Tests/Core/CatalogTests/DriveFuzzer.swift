@@ -168,7 +168,7 @@ struct DriveFuzzer {
     private mutating func command(by subject: Subject) -> any Command {
         let (drive, path) = (self.world.drive, self.itemPath(for: subject))
         let folders = self.pick(MissingFolders.allCases)
-        switch self.number(0..<16) {
+        switch self.number(0..<18) {
         case 0..<3: return self.put(path, size: self.number(0..<500), folders, by: subject)
         case 3:
             let paths = [path, path, self.itemPath(for: subject)]
@@ -196,6 +196,13 @@ struct DriveFuzzer {
             return self.flag()
                 ? EmptyTrash(of: drive, by: subject)
                 : SetProperties([1], of: path, in: drive, by: subject)
+        case 14, 15:
+            let changes = (0..<self.number(1..<4)).map { _ in
+                RearrangeItems.Change(
+                    self.item(), to: self.number(0..<4) == 0 ? nil : self.itemPath(for: subject),
+                    readers: self.pick([nil, nil, .same]))
+            }
+            return RearrangeItems(changes, in: drive, by: subject)
         default:
             return SetGrant(
                 self.pick([nil, .uploader, .viewer, .editor, .editor]), to: Self.bob,

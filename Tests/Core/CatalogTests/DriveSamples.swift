@@ -284,7 +284,6 @@ enum DriveSamples {
             AnyCommand(CopyFile(path("Ä/b"), to: path("c"), in: drive, by: ada)),
             AnyCommand(CopyFile(deep, version: revision, to: path("c"), in: drive, by: ada)),
             AnyCommand(MoveItem(path("c"), to: path("Ä/c"), in: drive, by: ada, replaces: true)),
-            AnyCommand(RearrangeTests.sample),
             AnyCommand(DeleteItem(path("Ä"), in: drive, by: ada)),
             AnyCommand(PurgeItem(ItemNumber(rawValue: 2), in: drive, by: ada)),
             AnyCommand(RemoveCopy(path("c"), in: drive, by: Subject(ada, job: 5), purges: true)),
@@ -337,8 +336,6 @@ enum DriveSamples {
             CommandResult(ExpireRows.Outcome.rowsExpired),
             CommandResult(RecordTraffic.Outcome.trafficRecorded(skipped: 2)),
             CommandResult(DriveOutcome.itemChanged(item)),
-            CommandResult(RearrangeItems.Outcome.itemsRearranged([item])),
-            CommandResult(RearrangeItems.Outcome.changesRefused([1: .nameTaken])),
             CommandResult(DeleteFileVersions.Outcome.fileVersionsDeleted(count: 2, next: revision)),
             CommandResult(RevokeNestedShareLinks.Outcome.nestedLinksRevoked(next: [1])),
         ]

@@ -96,58 +96,57 @@ import Wire
         }
         let folders = try tree.createFolders(
             target.missing.dropLast(), in: above.folders + [folder], by: self.subject.user)
-        let outcome = try tree.attach(
-            item, from: source.folders, as: name, in: folders, origin: source, by: self.subject)
+        let outcome = try Self.attach(
+            item, from: source.folders, as: name, in: folders, origin: source, by: self.subject,
+            tree)
         if self.mayBeAtomicSave, case .itemChanged(let moved) = outcome {
             tree.atomicSave.noteRename(of: item, to: moved.item)
         }
         return outcome
     }
-}
 
-extension DriveTree {
     /// Puts a detached item into the last of `folders`, and audits the move.
     ///
     /// - Parameters:
     ///   - above: The ancestors of the item's row.
     ///   - origin: The item and its ancestors before the command, whose names are audited.
-    func attach(
+    static func attach(
         _ item: Item, from above: [Item], as name: ItemName, in folders: [Item], origin: FoundPath,
-        by subject: Subject
+        by subject: Subject, _ tree: DriveTree
     ) throws(StoreError) -> DriveOutcome {
         var moved = item
         moved.folder = folders[folders.count - 1].number
         moved.name = name
         moved.state = .present
-        (moved.moved, moved.placedChange) = (self.entry.now, self.entry.version)
+        (moved.moved, moved.placedChange) = (tree.entry.now, tree.entry.version)
         // The contents keep their old change numbers. Without this mark, a walk over the changes
         // couldn't tell that all of them are new in this place.
         if item.isFolder, moved.folder != item.folder || !item.isPresent {
-            moved.arrivedChange = self.entry.version
+            moved.arrivedChange = tree.entry.version
         }
         // The item enters a shared folder. Those who get access that way must not see its earlier
         // versions, or what was deleted in it before.
-        if try self.isShared(folders, beyond: above) {
-            moved.shared = DriveMoment(time: self.entry.now, change: self.entry.version)
+        if try tree.isShared(folders, beyond: above) {
+            moved.shared = DriveMoment(time: tree.entry.now, change: tree.entry.version)
         } else {
             // History that the former ancestors hid must stay hidden.
             let kept = Set(folders.map(\.number))
             let left = (above + [item]).filter { !kept.contains($0.number) }
             moved.shared = left.compactMap(\.shared).max { $0.change < $1.change }
         }
-        moved.markUpdated(by: subject.user, self.entry)
-        try self.write(moved, from: item)
-        let marked = self.propagate(folders, FolderDelta(of: moved, isAdded: true))
+        moved.markUpdated(by: subject.user, tree.entry)
+        try tree.write(moved, from: item)
+        let marked = tree.propagate(folders, FolderDelta(of: moved, isAdded: true))
         let action: AuditAction =
             !origin.isPresent ? .restored : moved.folder == item.folder ? .renamed : .moved
-        if action == .renamed { self.watch.noteRename(of: item, in: marked) }
-        if action == .restored { self.watch.noteRepair() }
+        if action == .renamed { tree.watch.noteRename(of: item, in: marked) }
+        if action == .restored { tree.watch.noteRepair() }
         let formerName = origin.item?.name ?? item.name
         let details: AuditDetails = [
             .previousName: name == formerName ? nil : formerName.description,
-            .previousFolder: action == .moved ? origin.folders.last.map(self.title) : nil,
-            .folder: action == .renamed ? nil : folders.last.map(self.title),
+            .previousFolder: action == .moved ? origin.folders.last.map(tree.title) : nil,
+            .folder: action == .renamed ? nil : folders.last.map(tree.title),
         ]
-        return try self.report(moved, in: marked, for: subject, as: action, details)
+        return try tree.report(moved, in: marked, for: subject, as: action, details)
     }
 }

@@ -25,9 +25,9 @@ import Wire
         /// An existing folder, the folders to create in it, and the item's new name.
         @Label("to") public private(set) var target: ItemPath?
         public private(set) var precondition: ItemPrecondition = .none
-        /// For a move, compares the item's readers before the command with those after it.
+        /// A move's condition, which compares the readers before the command with those after it.
         public private(set) var readers: ReadersCondition?
-        /// For a deletion. See `DeleteItem.requiresUnshared`.
+        /// A deletion's condition. See `DeleteItem.requiresUnshared`.
         public private(set) var requiresUnshared = false
     }
 
@@ -57,7 +57,7 @@ import Wire
         let plan = try Rearrangement(self, in: tree)
         guard plan.refusals.isEmpty else { return .changesRefused(plan.refusals) }
         var outcomes: [Int: DriveOutcome] = [:]
-        for step in plan.departures {
+        for step in plan.bottomUp {
             let (item, folders) = try self.find(step.change.item, for: step, in: tree)
             guard step.change.target == nil else {
                 try tree.detach(item, of: folders)
@@ -68,7 +68,7 @@ import Wire
             outcomes[step.index] = try tree.report(
                 deleted, in: folders, for: self.subject, as: .deleted)
         }
-        let arrivals = plan.arrivals
+        let arrivals = plan.movesTopDown
         var detached = Set(arrivals.map(\.change.item))
         for step in arrivals {
             tree.entry.takeNextVersion()
@@ -104,8 +104,8 @@ import Wire
         // An earlier move may have created some of the folders.
         let place = try tree.view.find(ItemPath(from: target.start, target.names.dropLast()))
         let folders = try tree.createFolders(place.missing, in: place.items, by: self.subject.user)
-        return try tree.attach(
-            item, from: above, as: name, in: folders, origin: step.origin, by: self.subject)
+        return try MoveItem.attach(
+            item, from: above, as: name, in: folders, origin: step.origin, by: self.subject, tree)
     }
 
     /// Frees a name if a detached item still has it.

@@ -54,14 +54,14 @@ struct Rearrangement {
     }
 
     /// All steps, each before those of its former ancestors.
-    var departures: [Step] {
+    var bottomUp: [Step] {
         self.steps.values.sorted {
             ($1.origin.folders.count, $0.index) < ($0.origin.folders.count, $1.index)
         }
     }
 
     /// The moves, each after those of its new ancestors.
-    var arrivals: [Step] {
+    var movesTopDown: [Step] {
         self.steps.values.filter { $0.change.target != nil }
             .sorted { ($0.depth, $0.index) < ($1.depth, $1.index) }
     }

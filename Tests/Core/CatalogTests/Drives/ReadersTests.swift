@@ -112,6 +112,24 @@ extension DriveWorld {
         try expectEqual(Self.move(if: .same, in: world), .readersAdded)
     }
 
+    @Test(.full) func `beyond the bound, a move counts as adding and losing readers`() throws {
+        let world = try DriveWorld()
+        try world.create("crowd/x")
+        let grants = (0..<CatalogLimits.grantsPerItem).map {
+            SetGrant(.viewer, to: user("user\($0)"), on: path("crowd"), in: world.drive, by: ada)
+        }
+        _ = try world.group.apply(grants.map { world.group.command($0) })
+        let crowd = try world.number("crowd")
+        let changes = try (0..<30).map { index in
+            try world.create("\(index)/x")
+            return RearrangeItems.Change(
+                try world.number("\(index)/x"), to: path("\(index)", from: crowd), readers: .same)
+        }
+        let outcome = try world.send(RearrangeItems(changes, in: world.drive, by: ada))
+        guard case .changesRefused(let refusals) = outcome else { throw DriveWorld.Refused() }
+        expectEqual([refusals[0], refusals[29]], [.readersAdded, .readersAddedAndLost])
+    }
+
     @Test func `only a user who may make a move learns what it does to readers`() throws {
         let world = try DriveWorld()
         try world.create("mine/a", "seen/b", "hidden/c")

@@ -37,6 +37,15 @@ extension DriveWorld {
             .init(ItemNumber(rawValue: 6), requiresUnshared: true),
         ], in: ada.drive, by: ada)
 
+    static func results() throws -> [CommandResult] {
+        let world = try DriveWorld()
+        let item = try world.change(world.put(path("Ä/b"), createsParents: true))
+        return [
+            CommandResult(RearrangeItems.Outcome.itemsRearranged([item])),
+            CommandResult(RearrangeItems.Outcome.changesRefused([1: .nameTaken])),
+        ]
+    }
+
     @Test func `a swap is audited with no other names, and gives each item its own revision`()
         throws
     {

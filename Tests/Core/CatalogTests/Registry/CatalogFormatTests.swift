@@ -12,7 +12,7 @@ import Wire
         let work = try DriveWorld().workSamples()
         let commands: [any Command] = [
             work.advance, work.report, FingerprintTests.recordHash, FingerprintTests.recordIDs,
-            FingerprintTests.recordCancellation, SharedCopyTests.record,
+            FingerprintTests.recordCancellation, SharedCopyTests.record, RearrangeTests.sample,
             DerivedTests.store, DerivedTests.coverDrive, SaveTextTests.sample,
             AdmitVisitor(to: path("a"), in: ada.drive, by: ada),
             CoverNewDrives(with: Coverage(revision: 2, indexesText: true, checksHashes: true)),

@@ -131,7 +131,8 @@ import Wire
     }
 
     @Test func `a catalog format changes only with a new cluster version`() throws {
-        let results = try CatalogFormatTests.results + DriveSamples.results()
+        let results =
+            try CatalogFormatTests.results + DriveSamples.results() + RearrangeTests.results()
         var formats = try CatalogFormatTests.operations().map { Self.format(command: $0) }
         formats.append(Self.format("user-lock", DriveSamples.userLock.encoded))
         formats.append(Self.format("folder-mode", DriveSamples.folderMode.encoded))
