@@ -41,6 +41,10 @@ extension FakeEdge {
             self.store.set(Self.drive, Self.key(rest), body)
             try await self.answer(self.describe(Self.key(rest)) ?? .null, exchange)
         case (.post, "batch"): try await self.storeBatch(exchange)
+        case (.post, "uploads"):
+            let body = try await exchange.collectBody(limit: 1 << 20)
+            if try await self.refusesField(in: body, exchange) { return }
+            try await exchange.respond(OutgoingResponse(.methodNotAllowed))
         case (.post, "fetch"): try await self.fetch(exchange)
         default: try await exchange.respond(OutgoingResponse(.methodNotAllowed))
         }
@@ -92,6 +96,22 @@ extension FakeEdge {
     private func refuseFile(_ exchange: HTTPExchange) async throws(HTTPExchangeError) {
         let problem = Self.problem(404, "no-such-file")
         try await exchange.respond(OutgoingResponse(.notFound), body: problem.bytes)
+    }
+
+    /// Responds with 400 and returns `true` if a document has one of the `unknownFields`.
+    private func refusesField(
+        in document: [UInt8], _ exchange: HTTPExchange
+    ) async throws(HTTPExchangeError) -> Bool {
+        let text = String(decoding: document, as: UTF8.self)
+        let unknown = self.store.state.withLock { $0.unknownFields }
+        guard let field = unknown.first(where: { text.containsBytes("\"\($0)\"") }) else {
+            return false
+        }
+        let problem = ProblemDocument(
+            type: "https://x/invalid", title: "", status: 400,
+            detail: "\(field) is not a field of this request. Use only others", requestID: "")
+        try await exchange.respond(OutgoingResponse(.badRequest), body: problem.json.bytes)
+        return true
     }
 
     private func describe(_ key: String) -> JSONValue? {
@@ -180,9 +200,17 @@ extension FakeEdge {
         guard case .array(let changes)? = JSONValue(Array(line))?["changes"] else {
             return try await exchange.respond(OutgoingResponse(.badRequest))
         }
+        if try await self.refusesField(in: Array(line), exchange) { return }
+        let capacity = self.store.state.withLock { state -> Int in
+            state.batchSizes.append(changes.count)
+            guard state.overloadedBatches > 0 else { return state.capacity }
+            state.overloadedBatches -= 1
+            return 0
+        }
         var rest = body.dropFirst(line.count + 1)
         let results = changes.enumerated().map { place, change -> JSONValue in
-            guard place < self.capacity else { return ["problem": Self.problem(429, "overloaded")] }
+            guard place < capacity else { return ["problem": Self.problem(429, "overloaded")] }
+            if change["action"] == "delete" { return [:] }
             let content = Array(rest.prefix(change["size"]?.integer(as: Int.self) ?? 0))
             rest.removeFirst(content.count)
             let key = Self.key(change["path"]?.text ?? "")

@@ -30,6 +30,12 @@ final class FakeStore: Sendable {
         var compressedCount = 0
         /// The most entries of a batch that are served. Larger pages of over 100 items time out.
         var capacity = Int.max
+        /// The number of further batches whose entries are all refused for overload.
+        var overloadedBatches = 0
+        /// The number of changes in each batch that wasn't refused as a whole.
+        var batchSizes: [Int] = []
+        /// The fields for which a request is refused, in the words of release 0.3.0.
+        var unknownFields: [String] = []
         var maxAtOnce = 0
         var atOnce = 0
     }
