@@ -6,8 +6,8 @@ struct HelpTopic: Sendable {
     let text: String
 
     static let all: [HelpTopic] =
-        [.connection, .paths, .drives, .syncing, .syncedPaths, .patterns, .resume, .json]
-        + Self.nodeSettings + [.masterKeys, .certificates, .signers, .exitStatus]
+        [.connection, .paths, .drives, .syncing, .patterns, .resume, .json] + Self.nodeSettings
+        + [.masterKeys, .certificates, .signers, .exitStatus]
 
     private static let connection = HelpTopic(
         name: "connection",
@@ -66,33 +66,13 @@ struct HelpTopic: Sendable {
 
             """)
 
-    private static let syncedPaths = HelpTopic(
-        name: "synced-paths",
-        text: """
-            link, share, unshare, versions and stat also take the local path of a file or
-            folder that holdfast sync keeps in sync. They act on its copy on the server,
-            with the session of holdfast login.
-
-              holdfast link ~/Holdfast/plan.pdf
-              holdfast versions ../notes.txt
-
-            The item must be synced. The command waits a few seconds for that, and fails if
-            the item is ignored, or was changed, added or renamed on only one side. If sync
-            isn't running, it reads the file, or all files in the folder, to compare them
-            with the server. A symbolic link in a synced folder means the link itself.
-
-            A relative path is also a path in your drive (holdfast help paths). If only one
-            of the two exists, that is meant. If they are different items, the path is
-            refused. Scripts should write "$PWD/plan.pdf" or /DRIVE/plan.pdf.
-
-            """)
-
     private static let drives = HelpTopic(
         name: "drives",
         text: """
             A drive holds the files of a user or team. After holdfast login, commands start
-            in your own; see holdfast help paths and synced-paths, and the commands trash,
-            versions, share, team and audit. Public links work without an account:
+            in your own; see holdfast help paths, and the commands trash, versions, share,
+            team and audit. PATH may also be in a synced folder; see holdfast help stat.
+            Public links work without an account:
 
               holdfast link PATH               create a link to a file or folder
               holdfast link PATH --list        list its links (accepts --json)

@@ -19,7 +19,7 @@ enum ShareCommand {
             time, and the folder that grants it. A role on a folder applies to
             everything in it. To share without an account, see holdfast help drives.
             What others share with you appears in your sync clients once you accept it.
-            PATH may be in a synced folder; see holdfast help synced-paths.
+            PATH may be in a synced folder; see holdfast help stat.
 
               --role ROLE        the role that the user or team NAME gets:
                                    viewer    can read (default)

@@ -12,7 +12,16 @@ enum StatCommand {
             Show the size, modification time, ETag, content type, checksums and headers of
             each file, the totals of a drive's folder, or the creation time of a bucket. If
             a path doesn't exist, the others are still shown and the exit status is 4.
-            PATH may be in a synced folder; see holdfast help synced-paths.
+
+            Like link, share, unshare and versions, it also takes a local path in a synced
+            folder, such as ~/Holdfast/plan.pdf, and uses the session of holdfast login.
+            It waits a few seconds for sync, and fails if the item is ignored, or was
+            changed, added or renamed on only one side. If sync isn't running, it reads the
+            item to compare it with the server. A symbolic link there means the link itself.
+
+            A relative path is also a path in your drive (holdfast help paths). If only one
+            of the two exists, that is meant. If they are different items, the path is
+            refused. Scripts should write "$PWD/plan.pdf" or /DRIVE/plan.pdf.
 
               --json             print one JSON object per line; see holdfast help json
 
