@@ -12,6 +12,8 @@ import Workloads
 enum HoldfastSimulate {
     private static let scenarioNames = CrashScenario.allCases.map(\.rawValue).joined(
         separator: ", ")
+    private static let featureNames = SyncReduction.Feature.allCases.map(\.rawValue).joined(
+        separator: ",")
     private static let usage = """
         usage: holdfast-simulate [OPTIONS]
                holdfast-simulate --sync [OPTIONS]
@@ -37,6 +39,15 @@ enum HoldfastSimulate {
         With --sync, devices run the sync agent while their users edit files. Afterwards all copies
         must be equal, and no edit may be lost. The seed chooses the number of nodes, and the
         default is half a minute.
+
+          --shrink         reduce a failing seed to a few steps, and print them as a story
+          --keep TEXT      with --shrink, keep a violation that has this text, instead of
+                           one of the first one's kind
+          --story          print the steps, what users do, and the faults
+          --without LIST   switch off features, separated by commas:
+                           \(featureNames)
+          --steps LIST     take only these steps, as --story names them
+          --until N        stop the users and the faults after N virtual seconds
 
         With --fault, disks return to a snapshot (restore-one, restore-all), a node runs twice
         (clone), or all clocks are wrong for a while (wrong-clocks). Afterwards files, their
@@ -74,10 +85,10 @@ enum HoldfastSimulate {
         """
 
     private static let parser = OptionParser(
-        flags: ["trace", "every-step", "sync", "no-rare-paths", "raft"],
+        flags: ["trace", "every-step", "sync", "no-rare-paths", "raft", "shrink", "story"],
         values: [
             "seed", "seeds", "nodes", "minutes", "jobs", "scenario", "sample", "at", "seconds",
-            "list", "workload", "bug", "fault",
+            "list", "workload", "bug", "fault", "without", "steps", "until", "keep",
         ])
 
     static func main() {
@@ -100,6 +111,13 @@ enum HoldfastSimulate {
             let jobs = try options.number("jobs", in: 1...1024)
             let workers = try WorkerProcesses(environment, width: jobs.map(Int.init))
             let isAlone = words.count { $0.hasPrefix("--") } == (jobs == nil ? 1 : 2)
+            for name in ["shrink", "story", "without", "steps", "until"]
+            where options.isGiven(name) && !options.flag("sync") {
+                throw UsageError(reason: "option '--\(name)' can only be used with --sync")
+            }
+            if options.isGiven("keep"), !options.flag("shrink") {
+                throw UsageError(reason: "option '--keep' can only be used with --shrink")
+            }
             if let path = options.value("list") {
                 guard isAlone else {
                     throw UsageError(reason: "only --jobs can be used with --list")
@@ -112,6 +130,9 @@ enum HoldfastSimulate {
                 passed = try await BugHunt(name, workers).run()
             } else if options.isGiven("scenario") {
                 passed = try await ScenarioRuns(options, workers).run()
+            } else if options.flag("shrink") {
+                var shrinker = try SeedShrinker(options, workers)
+                passed = await shrinker.run()
             } else {
                 passed = try await SeedRuns(options, workers).run()
             }

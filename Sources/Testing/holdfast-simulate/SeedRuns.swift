@@ -24,6 +24,7 @@ struct SeedRuns {
     /// The options that are passed on to workers.
     private var inherited: [String] = []
     private var settings = SimulationSettings()
+    private let reduction: SyncReduction
     private var fault: RecoveryRun.Fault?
     private var scenario: SafetyScenario?
 
@@ -36,10 +37,11 @@ struct SeedRuns {
         self.workers = workers
         self.timeLimit = try options.number("seconds", in: 1...1_000_000).map { .seconds($0) }
         self.seeds = try options.seeds(defaultCount: options.isGiven("seconds") ? 1_000_000 : 1)
-        for name in ["nodes", "minutes", "workload", "bug", "fault"] {
+        self.reduction = try SyncReduction(options)
+        for name in ["nodes", "minutes", "workload", "bug", "fault", "without", "steps", "until"] {
             if let value = options.value(name) { self.inherited += ["--\(name)", value] }
         }
-        for name in ["no-rare-paths", "sync", "raft", "trace"] where options.flag(name) {
+        for name in ["no-rare-paths", "sync", "raft", "trace", "story"] where options.flag(name) {
             self.inherited.append("--\(name)")
         }
         self.settings.nodeCount = try options.number("nodes", in: 1...64).map { Int($0) }
@@ -120,7 +122,10 @@ struct SeedRuns {
             return SimulatedHooks(seed: seed, bug: self.settings.bug).whileInstalled { run.run() }
         }
         if self.options.flag("sync") {
-            let run = try SyncSimulation(seed: seed, span: self.settings.span)
+            let tell: (String) -> Void = { Terminal.write($0 + "\n", to: .output) }
+            let run = try SyncSimulation(
+                seed: seed, span: self.settings.span, self.reduction,
+                story: self.options.flag("story") ? tell : nil)
             run.simulator.trace.echo = self.options.traceEcho
             let report = run.run()
             return (report.line, report.violations)

@@ -66,6 +66,7 @@ extension DeviceUser {
     func createSharedFolders() {
         self.change { tree throws(FileError) in
             for path in ShareViewer.folders.flatMap({ [Array($0.utf8), Array("\($0)/old".utf8)] }) {
+                self.model.type(Self.text(path))
                 try tree.createFolder(path)
                 try tree.sync([path])
             }
@@ -76,6 +77,7 @@ extension DeviceUser {
     func prepareToTakeOut(_ file: String, besides folder: String) {
         let (file, folder) = (Self.inFirstShare(file), Self.inFirstShare(folder))
         self.change { tree throws(FileError) in
+            for path in [file, folder] { self.model.type(Self.text(path)) }
             try tree.createFolder(folder)
             try tree.createFolder(Array(Self.split(file).parent.dropLast()))
             try self.write(self.model.nextHeader, to: file, in: tree)

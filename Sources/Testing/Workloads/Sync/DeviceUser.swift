@@ -18,48 +18,79 @@ final class DeviceUser {
         case save
         /// Opens a file now, and writes to it at the next action.
         case open
+        /// Changes a file in place, keeps its time, and renames it, as a music tagger does.
+        case tag
         case move, swap, delete, toggleExecutable, toggleOwnerOnly, touch
     }
 
     typealias Entry = (path: [UInt8], status: EntryStatus)
 
-    private static let slash = UInt8(ascii: "/")
-    private static let ignoreFile = Array(".holdfastignore".utf8)
-    private static let stateFolder = Array(".holdfast".utf8)
+    static let slash = UInt8(ascii: "/")
+    static let ignoreFile = Array(".holdfastignore".utf8)
+    static let stateFolder = Array(".holdfast".utf8)
 
     /// Where the files are, which changes while they are unmounted.
     var folder = SimulatedDevice.folder
     /// The edits that this user has written or moved in the share.
     var sharedEdits: Set<Int> = []
     var hasRenamedShare = false
+    /// Whether notes go only to the trace, and not into the story.
+    var isQuiet = false
 
     let machine: SimulatedNode
-    private let simulator: Simulator
-    private let scenario: SyncScenario
+    let simulator: Simulator
+    let scenario: SyncScenario
     let model: EditModel
-    private let isOnlyWriter: Bool
-    var random: SeededGenerator
+    /// Not `nil` for the only writer.
+    let checker: OnlyWriterChecker?
+    private var step: SyncScript.Step
     private var openFile: (file: any File, entry: Entry)?
     private var overwritten: (path: [UInt8], content: [UInt8])?
     /// The writes that a power cut may lose or tear.
     private var unsynced: [(inode: UInt64, edit: Int)] = []
-    /// The inodes of the files whose edits have kept the modification time.
-    private var hidden: Set<UInt64> = []
     private var powerCutCount = 0
-    /// The folder as the only writer left it.
-    private var expected: [SyncItem]?
-    private var lastUniqueName = 0
+    private var losses = LossHistory()
 
     init(
         _ machine: SimulatedNode, in simulator: Simulator, _ scenario: SyncScenario,
-        _ model: EditModel, isOnlyWriter: Bool
+        _ model: EditModel, checker: OnlyWriterChecker?
     ) {
         self.machine = machine
         self.simulator = simulator
         self.scenario = scenario
         self.model = model
-        self.isOnlyWriter = isOnlyWriter
-        self.random = SeededGenerator(seed: simulator.generator.next())
+        self.checker = checker
+        self.step = SyncScript.Step(name: machine.name, random: model.script.generator("user"))
+    }
+
+    /// The generator of the current step.
+    var random: SeededGenerator {
+        get { self.step.random }
+        set { self.step.random = newValue }
+    }
+
+    /// Begins a step, and returns whether it is to be taken.
+    func begin(_ name: String) -> Bool {
+        guard let step = self.model.script.step(name) else { return false }
+        self.step = step
+        return true
+    }
+
+    /// Makes up a name that depends only on the current step.
+    func uniqueName() -> [UInt8] {
+        self.step.nameCount += 1
+        let name = "\(self.step.name)_\(self.step.nameCount)"
+        self.model.type(name)
+        return Array(name.utf8)
+    }
+
+    /// Takes a step between two of the agent's system calls, perhaps in the middle of a story.
+    func race(as name: String) {
+        let interrupted = self.step
+        defer { self.step = interrupted }
+        guard self.begin(name) else { return }
+        self.note("acts between two of the agent's system calls")
+        self.act(isRacing: true)
     }
 
     /// Takes one random action, which `isRacing` if it comes between two of the agent's calls.
@@ -69,6 +100,7 @@ final class DeviceUser {
             if self.scenario.changesRules, self.random.chance(0.05) {
                 let pattern = self.random.pick(["a", "b/", "/a/b", "*.txt", ""]) ?? ""
                 let content = self.model.nextHeader + pattern.utf8
+                self.note("ignores '\(pattern)'")
                 return try self.write(content, to: Self.ignoreFile, in: tree)
             }
             if self.scenario.hasViewer, self.random.chance(0.3) {
@@ -92,6 +124,7 @@ final class DeviceUser {
     /// names, and names that collide. It renames files rather than deleting them, so that the model
     /// can look for their edits.
     func tidy() {
+        self.model.ignoredEdits = []
         self.change { tree throws(FileError) in
             var taken: Set<[UInt8]> = []
             // Children come first, so that renaming a folder invalidates no path.
@@ -99,7 +132,7 @@ final class DeviceUser {
                 let (parent, name) = Self.split(entry.path)
                 guard
                     !taken.insert(parent + FoldedName.of(Self.text(name))).inserted
-                        || name == Self.ignoreFile || name.starts(with: ".a".utf8)
+                        || Self.isIgnoreFixture(name) || name.starts(with: ".a".utf8)
                 else { continue }
                 try self.move(entry.path, to: parent + self.uniqueName(), in: tree)
             }
@@ -107,10 +140,24 @@ final class DeviceUser {
     }
 
     /// Returns the folder's items, sorted by path, and checks that somebody wrote each file.
-    func items() -> [SyncItem] {
+    func items() -> [SyncItem] { self.listing().map(\.item) }
+
+    /// Returns whether so many items have gone that the agent may ask about their deletion.
+    func hasLostMany() -> Bool {
+        self.losses.record(self.items())
+        return self.losses.justifiesQuestion(syncsAll: self.checker != nil)
+    }
+
+    private func listing() -> [TrackedFolder.Listed] {
         do throws(FileError) {
             let tree = try self.machine.openFolder(self.folder)
+            var chains: [[UInt8]: [UInt64]] = [:]
             return try self.entries(in: tree).map { entry throws(FileError) in
+                let identity = entry.status.identity
+                let inodes =
+                    (chains[Self.split(entry.path).parent] ?? [])
+                    + [identity.inode &+ UInt64(bitPattern: identity.createdNanoseconds) &* 1021]
+                chains[entry.path + [Self.slash]] = inodes
                 let kind: SyncItem.Kind =
                     switch entry.status.kind {
                     case .directory: .folder
@@ -123,11 +170,11 @@ final class DeviceUser {
                         SyncWorkload.sharedFolder
                         + Self.text(Array(entry.path.drop { $0 != Self.slash }))
                 }
-                return SyncItem(
-                    path: path, kind: kind, edit: try self.edit(entry, in: tree))
-            }.sorted { $0.path < $1.path }
+                let item = SyncItem(path: path, kind: kind, edit: try self.edit(entry, in: tree))
+                return TrackedFolder.Listed(item: item, inodes: inodes)
+            }.sorted { $0.item.path < $1.item.path }
         } catch {
-            self.model.fail("\(self.machine.name) can't list its folder: \(error)")
+            self.model.fail(.run, "\(self.machine.name) can't list its folder: \(error)")
             return []
         }
     }
@@ -149,30 +196,24 @@ final class DeviceUser {
                     survivors.insert(edit)
                 }
             }
-        } catch { self.model.fail("\(self.machine.name) can't list its folder: \(error)") }
+        } catch { self.model.fail(.run, "\(self.machine.name) can't list its folder: \(error)") }
         for (_, edit) in self.unsynced where !survivors.contains(edit) { self.model.release(edit) }
         self.unsynced = []
         self.reviewOwnFolder()
     }
 
     /// Records what the only writer has on their disk.
-    private func reviewOwnFolder() {
-        guard self.isOnlyWriter else { return }
-        self.expected = self.items()
-        self.model.show(self.expected ?? [])
-    }
+    private func reviewOwnFolder() { self.checker?.userChanged(self.listing()) }
 
     /// Runs an action, which may fail as a user's do: the name is taken, or the folder is gone.
     func change(_ body: (SimulatedFolderTree) throws(FileError) -> Void) {
         guard self.machine.hasPower else { return }
-        if let expected, case let found = self.items(), found != expected {
-            self.model.fail(
-                "the only writer's folder changed: \(SyncItem.difference(found, from: expected))")
-            self.note("sees a change: \(SyncItem.difference(found, from: expected))")
-        }
-        let before = self.scenario.hasShareInside ? self.items() : nil
-        self.model.checkPlaces(before ?? [])
-        defer { if let before { self.reviewPlaces(since: before) } }
+        let listing = self.listing()
+        let before = listing.map(\.item)
+        self.checker?.userFinds(listing)
+        self.losses.record(before)
+        if self.scenario.hasShareInside { self.model.checkPlaces(before) }
+        defer { if self.scenario.hasShareInside { self.reviewPlaces(since: before) } }
         // Only the agent runs out of space.
         let capacity = self.machine.disk.capacityBytes
         self.machine.disk.capacityBytes = .max
@@ -188,13 +229,11 @@ extension DeviceUser {
     private func perform(_ action: Action, isRacing: Bool, in tree: SimulatedFolderTree)
         throws(FileError)
     {
-        var entries = try self.entries(in: tree).filter { $0.path != Self.ignoreFile }
-        let folders = entries.filter { $0.status.kind == .directory }.map { $0.path + [Self.slash] }
-        entries.removeAll(where: Self.isFixed)
+        let entries = try self.movableEntries(in: tree)
         let name = self.random.pick(self.scenario.names) ?? ""
-        let place = (self.random.pick(folders + [[]]) ?? []) + name.utf8
-        let file = self.random.pick(entries.filter { $0.status.kind == .file })
-        switch (action, file, self.random.pick(entries)) {
+        let place = try self.chooseFolder(in: tree) + name.utf8
+        let file = self.choose(entries.filter { $0.status.kind == .file }, by: \.path)
+        switch (action, file, self.choose(entries, by: \.path)) {
         case (.createFolder, _, _):
             try tree.createFolder(place)
             self.note("creates the folder \(Self.text(place))")
@@ -206,13 +245,8 @@ extension DeviceUser {
             try self.write(try self.content(of: file, in: tree) ?? [], to: place, in: tree)
         case (.overwrite, let file?, _):
             try self.write(try self.revision(of: file, in: tree), to: file.path, in: tree)
-            // Without a new change time, and while the agent is renaming the file, which also sets
-            // that time, nothing would show such an edit.
-            guard self.random.chance(0.2), !isRacing,
-                try tree.status(file.path)?.changedNanoseconds != file.status.changedNanoseconds
-            else { return }
-            try tree.setModified(file.path, nanoseconds: file.status.modifiedNanoseconds)
-            self.hidden.insert(file.status.identity.inode)
+            if self.random.chance(0.2), !isRacing { try self.restoreTime(of: file, in: tree) }
+        case (.tag, let file?, _): try self.tag(file, isRacing: isRacing, in: tree, near: place)
         case (.undo, _, _):
             guard let (path, content) = self.overwritten else { return }
             try self.write(content, to: path, in: tree)
@@ -223,21 +257,24 @@ extension DeviceUser {
             self.note("opens \(Self.text(file.path))")
         case (.move, _, let entry?): try self.move(entry.path, to: place, in: tree)
         case (.swap, _, let entry?):
-            guard let other = self.random.pick(entries) else { return }
-            for path in [entry.path, other.path] { try self.showEdit(of: path, in: tree) }
+            guard let other = self.choose(entries, by: \.path) else { return }
+            for path in [entry.path, other.path] {
+                self.model.type(Self.text(Self.split(path).name))
+            }
             guard try tree.exchange(entry.path, other.path) else { return }
             self.note("swaps \(Self.text(entry.path)) and \(Self.text(other.path))")
         case (.delete, _, let entry?):
             let below = entries.filter { $0.path.starts(with: entry.path + [Self.slash]) }
             for entry in below.reversed() + [entry] { try self.delete(entry, in: tree) }
         case (.toggleExecutable, let file?, _):
-            try self.showEdit(of: file.path, in: tree)
             try tree.setExecutable(file.path, !file.status.isExecutable)
             self.note("sets executable of \(Self.text(file.path)) to \(!file.status.isExecutable)")
         case (.toggleOwnerOnly, _, let entry?):
-            try self.showEdit(of: entry.path, in: tree)
             try tree.setOwnerOnly(entry.path, !entry.status.isOwnerOnly)
-        case (.touch, let file?, _): _ = try tree.touch(file.path)
+            self.note("sets owner-only of \(Self.text(entry.path)) to \(!entry.status.isOwnerOnly)")
+        case (.touch, let file?, _):
+            _ = try tree.touch(file.path)
+            self.note("touches \(Self.text(file.path))")
         case (.create, _, _), (_, nil, _), (_, _, nil):
             let size = self.random.pick(self.scenario.sizes) ?? 0
             let header = self.model.nextHeader
@@ -249,16 +286,14 @@ extension DeviceUser {
     /// Moves an item into another folder, which may be new. Just before or after that, the user
     /// deletes, edits or takes out a file that moves, too quickly for an agent to see the order.
     private func reorganize(in tree: SimulatedFolderTree) throws(FileError) {
-        let entries = try self.entries(in: tree)
-        let folders = entries.filter { $0.status.kind == .directory }.map { $0.path + [Self.slash] }
-        guard let file = self.random.pick(entries.filter { $0.status.kind == .file }),
-            let item = self.random.pick(
-                entries.filter {
-                    !Self.isFixed($0)
-                        && (file.path + [Self.slash]).starts(with: $0.path + [Self.slash])
-                })
+        let entries = try self.movableEntries(in: tree)
+        guard let file = self.choose(entries.filter { $0.status.kind == .file }, by: \.path),
+            let item = self.choose(
+                entries.filter { (file.path + [Self.slash]).starts(with: $0.path + [Self.slash]) },
+                by: \.path)
         else { return }
-        var target = (self.random.pick(folders + [[]]) ?? []) + self.uniqueName()
+        var target = try self.chooseFolder(in: tree) + self.uniqueName()
+        let place = try self.chooseFolder(in: tree) + self.uniqueName()
         if self.random.chance(0.4) {
             try tree.createFolder(target)
             target += [Self.slash] + self.uniqueName()
@@ -273,21 +308,33 @@ extension DeviceUser {
         switch self.random.below(3) {
         case 0: try self.delete((path, file.status), in: tree)
         case 1: try self.write(self.revision(of: (path, file.status), in: tree), to: path, in: tree)
-        default:
-            let place = (self.random.pick(folders + [[]]) ?? []) + self.uniqueName()
-            try self.move(path, to: place, in: tree)
+        default: try self.move(path, to: place, in: tree)
         }
         self.reviewOwnFolder()
         if !movesFirst { try self.move(item.path, to: target, in: tree) }
     }
 
-    /// Touches a file with a hidden edit before its change time is set for another reason. The edit
-    /// would otherwise look like corruption, whose conflict copy the only writer doesn't expect.
-    private func showEdit(of path: [UInt8], in tree: SimulatedFolderTree) throws(FileError) {
-        guard self.isOnlyWriter, let inode = try tree.status(path)?.identity.inode,
-            self.hidden.contains(inode)
+    private func tag(
+        _ file: Entry, isRacing: Bool, in tree: SimulatedFolderTree, near place: [UInt8]
+    ) throws(FileError) {
+        let content = try self.revision(of: file, in: tree)
+        try self.write(content, to: file.path, in: tree)
+        if !isRacing { try self.restoreTime(of: file, in: tree) }
+        // The edit has been in both places, and a power cut may undo the move.
+        let isShared = SyncItem.isShared(Self.text(file.path))
+        self.model.place(self.model.record(content), isShared: isShared)
+        self.reviewOwnFolder()
+        try self.move(file.path, to: Self.split(place).parent + self.uniqueName(), in: tree)
+    }
+
+    /// Gives a file that was just written its former modification time, if its change time is new.
+    /// Otherwise nothing would show the edit. The same goes while the agent is renaming the file,
+    /// which also sets that time, so a racing user must not do this.
+    private func restoreTime(of file: Entry, in tree: SimulatedFolderTree) throws(FileError) {
+        guard try tree.status(file.path)?.changedNanoseconds != file.status.changedNanoseconds
         else { return }
-        _ = try tree.touch(path)
+        try tree.setModified(file.path, nanoseconds: file.status.modifiedNanoseconds)
+        self.note("keeps the time of \(Self.text(file.path))")
     }
 
     /// Returns a new edit that keeps most of a file, at the same offsets or shifted.
@@ -352,80 +399,28 @@ extension DeviceUser {
     }
 
     func move(_ from: [UInt8], to: [UInt8], in tree: SimulatedFolderTree) throws(FileError) {
-        var replaced: Int?
+        var replaced: (inode: UInt64, edit: Int?)?
         if let status = try tree.status(to), try status != tree.status(from) {
-            replaced = try self.edit((to, status), in: tree)
+            replaced = (status.identity.inode, try self.edit((to, status), in: tree))
         }
-        try self.showEdit(of: from, in: tree)
+        self.model.type(Self.text(Self.split(to).name))
         try tree.rename(from, to: to, replacesFile: true)
-        self.model.release(replaced)
+        if let replaced {
+            self.model.release(replaced.edit)
+            self.checker?.userRemoves(inode: replaced.inode, edit: nil)
+        }
         self.note("moves \(Self.text(from)) to \(Self.text(to))")
     }
 
-    private func delete(_ entry: Entry, in tree: SimulatedFolderTree) throws(FileError) {
-        self.model.release(try self.edit(entry, in: tree))
+    func delete(_ entry: Entry, in tree: SimulatedFolderTree) throws(FileError) {
+        let edit = try self.edit(entry, in: tree)
+        self.model.release(edit)
         if entry.status.kind == .directory {
-            _ = try tree.removeFolder(entry.path)
+            guard try tree.removeFolder(entry.path) else { return }
         } else {
             try tree.remove(entry.path)
         }
+        self.checker?.userRemoves(inode: entry.status.identity.inode, edit: edit)
         self.note("deletes \(Self.text(entry.path))")
     }
-}
-
-// MARK: - Reading
-
-extension DeviceUser {
-    /// Returns everything in the folder, parents first.
-    func entries(
-        in tree: SimulatedFolderTree, withState: Bool = false
-    ) throws(FileError) -> [Entry] {
-        var entries: [Entry] = try tree.list([])
-            .filter { withState || $0.name != Self.stateFolder }.map { ($0.name, $0.status) }
-        var index = 0
-        while index < entries.count {
-            let (path, status) = entries[index]
-            index += 1
-            guard status.kind == .directory else { continue }
-            entries += try tree.list(path)
-                .filter { withState || ![Self.stateFolder, Self.shareMarker].contains($0.name) }
-                .map { (path + [Self.slash] + $0.name, $0.status) }
-        }
-        return entries
-    }
-
-    private func content(of entry: Entry, in tree: SimulatedFolderTree) throws(FileError)
-        -> [UInt8]?
-    {
-        if entry.status.kind == .symbolicLink { return try tree.readLink(entry.path) }
-        guard entry.status.kind == .file else { return nil }
-        let file = try tree.open(entry.path, .read)
-        defer { file.close() }
-        return try file.read(Int(entry.status.sizeBytes), at: 0)
-    }
-
-    func edit(_ entry: Entry, in tree: SimulatedFolderTree) throws(FileError) -> Int? {
-        try self.content(of: entry, in: tree).flatMap { self.checked($0, at: entry.path) }
-    }
-
-    private func checked(_ content: [UInt8], at path: [UInt8]) -> Int? {
-        if let edit = self.model.edit(of: content) { return edit }
-        self.model.fail("\(Self.text(path)) on \(self.machine.name) has content that nobody wrote")
-        return nil
-    }
-
-    func uniqueName() -> [UInt8] {
-        self.lastUniqueName += 1
-        return Array("\(self.machine.name)-\(self.lastUniqueName)".utf8)
-    }
-
-    func note(_ text: String) { self.simulator.note(self.machine.name, "user \(text)") }
-
-    /// Splits a path after its last slash.
-    static func split(_ path: [UInt8]) -> (parent: [UInt8], name: [UInt8]) {
-        let start = path.lastIndex(of: Self.slash).map { $0 + 1 } ?? 0
-        return (Array(path[..<start]), Array(path[start...]))
-    }
-
-    static func text(_ path: [UInt8]) -> String { String(decoding: path, as: UTF8.self) }
 }

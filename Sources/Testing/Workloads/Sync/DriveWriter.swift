@@ -17,7 +17,8 @@ final class DriveWriter: @unchecked Sendable {
     private let simulator: Simulator
     private let scenario: SyncScenario
     private let model: EditModel
-    private var random: SeededGenerator
+    /// The generator of the current step.
+    private var random = SeededGenerator(seed: 0)
 
     init(
         _ drive: RemoteFolder, in simulator: Simulator, _ scenario: SyncScenario, _ model: EditModel
@@ -26,7 +27,6 @@ final class DriveWriter: @unchecked Sendable {
         self.simulator = simulator
         self.scenario = scenario
         self.model = model
-        self.random = SeededGenerator(seed: simulator.generator.next())
     }
 
     /// Returns the drive's items, sorted by path.
@@ -43,7 +43,7 @@ final class DriveWriter: @unchecked Sendable {
                     } ?? .folder
                 let edit = self.model.edit(withHash: remote.file?.contentHash)
                 if kind != .folder, edit == nil {
-                    self.model.fail("\(path) in the drive has content that nobody wrote")
+                    self.model.fail(.foreignContent, "\(path) in the drive")
                 }
                 listing.append((remote, SyncItem(path: path, kind: kind, edit: edit)))
             }
@@ -53,8 +53,12 @@ final class DriveWriter: @unchecked Sendable {
 
     /// - Parameter owner: The drive's owner, who uses the text editor.
     func work(as owner: APIClient, until end: Instant) async throws {
-        while self.simulator.now < end {
-            try await self.simulator.loop.sleep(for: SyncScenario.pause(&self.random) * 2)
+        var pauses = self.model.script.generator("writer")
+        for index in 0... {
+            guard self.simulator.now < end else { return }
+            try await self.simulator.loop.sleep(for: SyncScenario.pause(&pauses) * 2)
+            guard let step = self.model.script.step("writer-\(index)") else { continue }
+            self.random = step.random
             do throws(FileClientError) { try await self.act(as: owner) } catch {
                 self.simulator.note("writer", "\(error)")
             }
@@ -65,12 +69,27 @@ final class DriveWriter: @unchecked Sendable {
     func move(_ path: String, into folder: String, in listing: Listing) async {
         guard let remote = listing.first(where: { $0.item.path == path })?.remote,
             let parent = listing.first(where: { $0.item.path == folder })?.remote
-        else { return self.model.fail("the drive lacks \(path) or \(folder)") }
+        else { return self.model.fail(.run, "the drive lacks \(path) or \(folder)") }
         let place = RemotePlace(parent: parent.number, name: remote.place.name)
         do throws(FileClientError) {
             try await self.apply(
                 .move(remote.number, from: remote.place, to: place), "moves \(path) to \(folder)")
         } catch { self.simulator.note("writer", "\(error)") }
+    }
+
+    /// Creates a folder with one file, if the drive has the folder above it.
+    func createFolder(_ path: String, with file: String) async throws(FileClientError) {
+        let name = SyncItem.name(of: path)
+        guard let parent = try await self.list().first(where: { "\($0.item.path)/\(name)" == path })
+        else { return }
+        self.model.type("\(path)/\(file)")
+        let place = RemotePlace(parent: parent.remote.number, name: name)
+        try await self.apply(.createFolder(place), "creates the folder \(path)")
+        guard let folder = try await self.list().first(where: { $0.item.path == path }) else {
+            return
+        }
+        try await self.put(
+            .new(RemotePlace(parent: folder.remote.number, name: file)), "\(path)/\(file)")
     }
 
     /// Makes one change. Its condition guarantees that it destroys only what was listed.
@@ -82,7 +101,9 @@ final class DriveWriter: @unchecked Sendable {
             name: self.random.pick(self.scenario.names.filter { $0 != SyncScenario.ignoredName })
                 ?? "")
         let path = (folder.map { $0.item.path + "/" } ?? "") + place.name
-        let target = self.random.pick(listing.filter { $0.item.path != SyncWorkload.sharedFolder })
+        let fixed =
+            [SyncWorkload.sharedFolder] + (self.scenario.hasIgnoredFile ? [".holdfastignore"] : [])
+        let target = self.random.pick(listing.filter { !fixed.contains($0.item.path) })
         switch (self.random.below(5), target) {
         case (0, _): try await self.apply(.createFolder(place), "creates the folder \(path)")
         case (1, let (remote, item)?):
@@ -114,7 +135,7 @@ final class DriveWriter: @unchecked Sendable {
             guard let edge = self.random.pick(owner.cluster.running) else { return }
             let (content, expected) = (self.model.nextHeader, old)
             let edit = self.model.record(content)
-            self.simulator.note("writer", "saves edit \(edit) to \(item.path)")
+            self.model.script.tell("writer", "saves edit \(edit) to \(item.path)")
             self.model.release(expected)
             self.model.require(edit, origin: "\(item.path) in the drive")
             let isSaved = await owner.save(
@@ -144,11 +165,11 @@ final class DriveWriter: @unchecked Sendable {
     @discardableResult
     private func apply(_ change: RemoteChange, _ text: String) async throws(FileClientError) -> Bool
     {
-        self.simulator.note("writer", text)
+        self.model.script.tell("writer", text)
         guard case .failure(let refusal) = try await self.drive.apply([change])[0] else {
             return true
         }
-        self.simulator.note("writer", "refused: \(refusal.code)")
+        self.model.script.tell("writer", "refused: \(refusal.code)")
         return false
     }
 }

@@ -20,6 +20,14 @@ struct SyncItem: Equatable, CustomStringConvertible {
     /// Returns whether a path is in the share, whose name keeps its beginning when it is renamed.
     static func isShared(_ path: String) -> Bool { path.hasBytePrefix(SyncWorkload.sharedFolder) }
 
+    static func name(of path: String) -> String {
+        path.splitBytes(separator: "/").last.map { String($0) } ?? ""
+    }
+
+    static func isConflictCopy(_ path: String) -> Bool {
+        Self.name(of: path).contains(" (conflict, ")
+    }
+
     /// Describes how two listings differ.
     static func difference(_ found: [SyncItem], from expected: [SyncItem]) -> String {
         "extra \(found.filter { !expected.contains($0) }), "
@@ -33,6 +41,26 @@ struct SyncItem: Equatable, CustomStringConvertible {
 /// that moment. A version or the trash doesn't count, since nobody would look there. The model
 /// knows nothing about how the agent works.
 final class EditModel {
+    /// A kind of violation. Shrinking a run keeps it.
+    enum Check: String {
+        case lostEdit = "lost edit"
+        case foreignContent = "foreign content"
+        case changedFolder = "the only writer's folder changed"
+        case falseConflict = "false conflict"
+        case divergence, leak, trash
+        case strayLink = "stray link"
+        case ignoredFile = "ignored file"
+        case untypedName = "a name that nobody typed"
+        case needlessQuestion = "needless question"
+        case unconfirmedDeletions = "unconfirmed deletions"
+        case mountPoint = "mount point"
+        /// The run itself went wrong.
+        case run
+    }
+
+    let script: SyncScript
+    /// The edits that are only in ignored files, so that no drive may have them.
+    var ignoredEdits: Set<Int> = []
     /// Also checks that a drive keeps each edit that it has had, if only in its history. Who may
     /// read an edit is left to `checkPlaces` and `ShareViewer`.
     let contents: ContentChecker
@@ -41,11 +69,13 @@ final class EditModel {
     private var editsByHash = [HashedContent.hash(of: []): 0]
     /// Whether users have put each edit in the share, outside it, or both.
     private var places: [Int: Set<Bool>] = [0: [false, true]]
-    /// The edits that users have had below each folder at the top.
-    private var shown: [String: Set<Int>] = [:]
+    /// Where each edit was first written.
+    private var firstOrigins: [Int: String] = [:]
+    private var typedNames: Set<String> = []
     private var failures: [String] = []
 
-    init(in simulator: Simulator) {
+    init(_ script: SyncScript, in simulator: Simulator) {
+        self.script = script
         self.contents = ContentChecker(drives: SyncWorkload.buckets, users: [], in: simulator)
     }
 
@@ -73,7 +103,23 @@ final class EditModel {
     }
 
     /// Demands that a new edit survives.
-    func require(_ edit: Int, origin: String) { self.origins[edit] = origin }
+    func require(_ edit: Int, origin: String) {
+        self.origins[edit] = origin
+        self.firstOrigins[edit] = origin
+    }
+
+    func describe(_ edit: Int) -> String {
+        "edit \(edit)" + (self.firstOrigins[edit].map { " (\($0))" } ?? "")
+    }
+
+    /// Records that a user has typed the names in a path.
+    func type(_ path: String) {
+        self.typedNames.formUnion(path.splitBytes(separator: "/").map { String($0) })
+    }
+
+    func isTyped(_ name: String) -> Bool {
+        self.typedNames.contains(name) || SyncItem.isConflictCopy(name)
+    }
 
     /// Allows an edit to disappear.
     func release(_ edit: Int?) { if let edit { self.origins[edit] = nil } }
@@ -95,26 +141,16 @@ final class EditModel {
             let places = self.places[edit] ?? [item.isShared]
             self.places[edit] = places
             if !places.contains(item.isShared) {
-                self.fail("\(item) has leaked from another drive")
+                self.fail(.leak, "\(item) comes from another drive")
             }
         }
     }
 
-    /// Records below which folder at the top a user's disk has each edit now.
-    func show(_ items: [SyncItem]) {
-        for item in items {
-            guard let edit = item.edit else { continue }
-            let top = item.path[..<(item.path.firstByteIndex(of: "/") ?? item.path.endIndex)]
-            self.shown[String(top), default: []].insert(edit)
-        }
-    }
-
-    func wasShown(_ edit: Int, in folder: String) -> Bool {
-        self.shown[folder]?.contains(edit) == true
-    }
-
-    func fail(_ violation: String) {
-        if !self.failures.contains(violation) { self.failures.append(violation) }
+    func fail(_ check: Check, _ text: String) {
+        let violation = "\(check.rawValue): \(text)"
+        guard !self.failures.contains(violation) else { return }
+        self.failures.append(violation)
+        self.script.tell("violation", violation)
     }
 
     /// Checks that the drive has every required edit.
@@ -122,7 +158,7 @@ final class EditModel {
         let present = Set(items.compactMap(\.edit))
         for case (let edit, let origin?) in self.origins.enumerated() where !present.contains(edit)
         {
-            self.fail("edit \(edit) is lost (\(origin))")
+            self.fail(.lostEdit, "edit \(edit) (\(origin))")
         }
     }
 }

@@ -4,7 +4,6 @@ import Primitives
 import SimulatedRuntime
 import Simulation
 import SyncAgent
-import SyncPlan
 
 /// A machine with a synced folder, its agent and its user.
 ///
@@ -15,6 +14,8 @@ final class SimulatedDevice: @unchecked Sendable {
     private static let unmountedFolder = "/unmounted"
     /// The most edits that race with the agent. Each causes more system calls, and so more races.
     private static let maxRaces = 40
+    /// The number of first steps that are often stories, before chance has destroyed their folders.
+    private static let openingSteps = 3
 
     let machine: SimulatedNode
     let user: DeviceUser
@@ -24,6 +25,7 @@ final class SimulatedDevice: @unchecked Sendable {
     private let cluster: SimulatedCluster
     private let scenario: SyncScenario
     private let model: EditModel
+    private let answers: UserAnswers
     private var writes: Bool
     private var clientOptions: FileClientOptions
     private var options: SyncOptions
@@ -40,40 +42,54 @@ final class SimulatedDevice: @unchecked Sendable {
     /// Creates the folder, often with files that the first sync has to merge.
     init(
         _ index: Int, _ cluster: SimulatedCluster, _ scenario: SyncScenario, _ model: EditModel,
-        client: FileClientOptions, remotePath: String
+        drive: DriveObserver, client: FileClientOptions, remotePath: String
     ) throws(FileError) {
         let simulator = cluster.simulator
         self.machine = simulator.makeNode("d\(index + 1)", host: "10.0.2.\(index + 1)", loops: 1)
         self.machine.disk.folderConditions = scenario.devices[index]
-        simulator.note(self.machine.name, "\(scenario.devices[index])")
+        model.script.tell(
+            self.machine.name, "disk: \(SyncScenario.describe(scenario.devices[index]))")
         self.cluster = cluster
         self.scenario = scenario
         self.model = model
         let awaitsCloning = scenario.hasClone && index == scenario.devices.count - 1
         self.writes = index == 0 || !(scenario.hasOneWriter || awaitsCloning)
-        self.user = DeviceUser(
-            self.machine, in: simulator, scenario, model,
-            isOnlyWriter: index == 0 && scenario.hasOneWriter)
+        let checker =
+            index == 0 && scenario.hasOneWriter
+            ? OnlyWriterChecker(model, drive, hasBirthTimes: scenario.devices[0].hasBirthTimes)
+            : nil
+        self.user = DeviceUser(self.machine, in: simulator, scenario, model, checker: checker)
+        self.answers = UserAnswers(self.user, drive, in: simulator)
         self.clientOptions = client
-        self.random = SeededGenerator(seed: simulator.generator.next())
+        self.random = model.script.generator(self.machine.name)
         self.options = SyncOptions(folder: Self.folder, remotePath: remotePath)
         self.options.hostName = self.machine.name
         self.options.includesShares = scenario.hasShareInside
         if self.random.chance(0.5) {
             self.options.maxTrashBytes = UInt64(self.random.below(50_000))
         }
-        if self.random.chance(0.3) {
-            simulator.note(self.machine.name, "its connections keep breaking")
+        if self.random.chance(0.3), scenario.hasFaults {
+            model.script.tell(self.machine.name, "its connections keep breaking")
             simulator.network.cutConnections(from: self.machine, afterBytes: 1_000..<200_000)
         }
         self.options.log = { [unowned self] in self.observe($0) }
+        if index == 0, scenario.hasExclusion {
+            self.options.excludedPaths = [DeviceUser.excludedFolder]
+            self.options.moveExclusions = { [unowned self] moved in
+                self.options.excludedPaths = self.options.excludedPaths.map { moved[$0] ?? $0 }
+            }
+        }
         try self.changeMounts { root throws(FileError) in
             try root.createFolder(Self.name(Self.folder))
             try root.createFolder(Self.name(Self.stateFolder))
         }
         if scenario.hasViewer, self.writes { self.user.createSharedFolders() }
-        for _ in 0..<(self.writes ? self.random.below(6) : 0) { self.user.act() }
+        for count in 0..<(self.writes ? self.random.below(6) : 0)
+        where self.user.begin("\(self.machine.name)-first\(count)") {
+            self.user.act()
+        }
         self.user.finish()
+        if index == 0 { self.user.createFixtures() }
     }
 
     /// The agent of the current process, if it has started one.
@@ -102,35 +118,52 @@ final class SimulatedDevice: @unchecked Sendable {
         if self.scenario.preemptionProbability > 0 {
             self.machine.disk.beforeFileCall = self.machine.disk.beforeFolderCall
         }
-        while loop.now < end {
+        var pauses = self.model.script.generator("\(self.machine.name)-pauses")
+        for index in 0... {
+            guard loop.now < end else { break }
             self.isBetweenActions = true
-            try await loop.sleep(for: SyncScenario.pause(&self.random))
+            try await loop.sleep(for: SyncScenario.pause(&pauses))
             self.isBetweenActions = false
             self.attend()
-            if self.machine.disk.folderConditions.inodeOffset > 0, self.random.chance(0.1) {
-                self.simulator.note(self.machine.name, "inode numbers change")
-                self.machine.disk.folderConditions.inodeOffset = UInt64(1 + self.random.below(20))
-            }
-            if self.writes, self.scenario.unmounts, self.random.chance(0.04) {
-                try self.setMounted(false)
-                try await loop.sleep(for: self.random.duration(in: .zero...(.seconds(5))))
-                while !self.machine.hasPower { try await loop.sleep(for: .milliseconds(100)) }
-                try self.setMounted(true)
-            } else if self.scenario.changesRules, self.random.chance(0.04) {
-                await self.exclude(self.random.pick([[], ["a"], ["b", "a/a"]]) ?? [])
-            } else if self.scenario.hasShareInside, self.random.chance(0.03) {
-                self.user.renameShare()
-            } else if self.scenario.hasShareInside, self.random.chance(0.02) {
-                self.user.removeShare(partly: true)
-                try await loop.sleep(for: self.random.duration(in: .zero...(.seconds(9))))
-                while !self.machine.hasPower { try await loop.sleep(for: .milliseconds(100)) }
-                self.user.removeShare(partly: false)
-            } else if self.writes {
-                self.user.act(isRacing: self.preemptedCount > 0)
-            }
+            guard self.user.begin("\(self.machine.name)-\(index)") else { continue }
+            try await self.takeStep(isOpening: index < Self.openingSteps)
         }
         self.machine.disk.beforeFolderCall = {}
         self.machine.disk.beforeFileCall = {}
+    }
+
+    private func takeStep(isOpening: Bool) async throws {
+        let loop = self.simulator.loop
+        var random = SeededGenerator(seed: self.user.random.next())
+        let offset = UInt64(1 + random.below(20))
+        if random.chance(0.1), self.machine.disk.folderConditions.inodeOffset > 0 {
+            self.tell("inode numbers change")
+            self.machine.disk.folderConditions.inodeOffset = offset
+        }
+        if random.chance(0.04), self.writes, self.scenario.unmounts {
+            try self.setMounted(false)
+            try await loop.sleep(for: random.duration(in: .zero...(.seconds(5))))
+            while !self.machine.hasPower { try await loop.sleep(for: .milliseconds(100)) }
+            try self.setMounted(true)
+        } else if self.scenario.changesRules, random.chance(0.04) {
+            await self.exclude(random.pick([[], ["a"], ["b", "a/a"]]) ?? [])
+        } else if self.scenario.hasShareInside, random.chance(0.03) {
+            self.user.renameShare()
+        } else if self.scenario.hasShareInside, random.chance(0.02) {
+            self.user.removeShare(partly: true)
+            try await loop.sleep(for: random.duration(in: .zero...(.seconds(9))))
+            while !self.machine.hasPower { try await loop.sleep(for: .milliseconds(100)) }
+            self.user.removeShare(partly: false)
+        } else if self.writes, random.chance(isOpening ? 0.6 : 0.04),
+            let story = random.pick(self.scenario.stories)
+        {
+            try await self.user.play(story) {
+                if let status = self.agent?.status { self.answers.read(status) }
+            }
+            if story == .deleteTwice, let agent { self.answers.answer(agent, all: true) }
+        } else if self.writes {
+            self.user.act(isRacing: self.preemptedCount > 0)
+        }
     }
 
     /// Boots from an image of another device's disk, which is taken at some time before `end`. The
@@ -141,6 +174,7 @@ final class SimulatedDevice: @unchecked Sendable {
         guard [self, original].allSatisfy({ $0.machine.isRunning && $0.isBetweenActions }) else {
             return
         }
+        self.tell("boots from an image of \(original.machine.name)")
         self.user.continueWork(of: original.user)
         self.machine.restoreDisk(original.machine.snapshotDisk())
         self.machine.disk.folderConditions = original.machine.disk.folderConditions
@@ -162,8 +196,8 @@ final class SimulatedDevice: @unchecked Sendable {
         self.agent?.verify()
     }
 
-    /// Looks at the agent's status, and answers its question about deletions.
-    func attend() {
+    /// Looks at the agent's status, and answers the questions that are due, or `all`.
+    func attend(all: Bool = false) {
         guard let agent, case let status = agent.status else { return }
         if self.statusText != self.shownStatus {
             self.shownStatus = self.statusText
@@ -172,18 +206,8 @@ final class SimulatedDevice: @unchecked Sendable {
         for notice in status.notices where notice.code == "share-removed" {
             self.user.include(notice.path)
         }
-        for question in status.questions {
-            // Confirming lets a busy file's old content move into a share, so the user waits instead.
-            if question.kind == .move, status.problems.contains(where: { $0.code == "busy" }) {
-                continue
-            }
-            let restores =
-                question.kind == .deletions && !self.scenario.hasOneWriter
-                && self.random.chance(0.5)
-            self.simulator.note(
-                self.machine.name, "user \(restores ? "restores" : "confirms") \(question)")
-            agent.answer(question.id, restores ? .restore : .confirm)
-        }
+        self.answers.read(status)
+        self.answers.answer(agent, all: all)
     }
 
     /// Checks that each file in the local trash has a record, and the content that was synced.
@@ -194,7 +218,8 @@ final class SimulatedDevice: @unchecked Sendable {
             guard let status = try tree.status(path) else { continue }
             let synced = self.model.edit(withHash: item.record.hash.flatMap { Hex.decode($0) })
             if try self.user.edit((path, status), in: tree) != synced {
-                self.model.fail("\(self.machine.name) has trashed an edit of \(item.record.path)")
+                self.model.fail(
+                    .trash, "\(self.machine.name) has trashed an edit of \(item.record.path)")
             }
         }
     }
@@ -213,12 +238,14 @@ final class SimulatedDevice: @unchecked Sendable {
             self.conflictCount += 1
             // A file that was ignored for a while has no synced state to compare with.
             if !self.writes, !self.scenario.changesRules {
-                self.model.fail("\(self.machine.name) only receives, but has a \(event)")
+                self.model.fail(
+                    .falseConflict, "\(self.machine.name) only receives, but has a \(event)")
             }
         }
         guard !self.writes, self.random.chance(10 * self.scenario.interruptionProbability) else {
             return
         }
+        self.tell("the agent is killed")
         self.machine.crash()
         let downtime = SyncScenario.pause(&self.random)
         self.simulator.loop.spawn {
@@ -236,8 +263,7 @@ final class SimulatedDevice: @unchecked Sendable {
             self.random.chance(self.scenario.raceProbability)
         {
             self.raceCount += 1
-            self.simulator.note(self.machine.name, "between two system calls:")
-            self.user.act(isRacing: true)
+            self.user.race(as: "\(self.machine.name)-race\(self.raceCount)")
         }
         if self.random.chance(self.scenario.preemptionProbability) { self.preempt() }
         guard self.random.chance(self.scenario.interruptionProbability) else { return }
@@ -262,21 +288,27 @@ final class SimulatedDevice: @unchecked Sendable {
 
     private func interrupt() {
         guard self.machine.isRunning else { return }
-        if self.random.chance(0.1) { return self.simulator.network.changeNetwork(of: self.machine) }
+        if self.random.chance(0.1) {
+            self.tell("changes its network")
+            return self.simulator.network.changeNetwork(of: self.machine)
+        }
         guard self.random.chance(0.4) else {
+            self.tell("its connections are reset")
             for node in self.cluster.machines {
                 self.simulator.network.resetConnections(between: self.machine, and: node)
             }
             return
         }
-        if self.random.chance(0.5) { self.machine.crash() } else { self.machine.powerCut() }
+        let isKilled = self.random.chance(0.5)
+        self.tell(isKilled ? "the agent is killed" : "loses power")
+        if isKilled { self.machine.crash() } else { self.machine.powerCut() }
         self.machine.restart()
         self.start()
     }
 
     /// Stops the agent cleanly, and starts one that leaves these paths on the server.
     private func exclude(_ paths: [String]) async {
-        self.simulator.note(self.machine.name, "user excludes \(paths)")
+        self.tell("user excludes \(paths)")
         self.options.excludedPaths = paths
         guard let (_, task, process) = self.running, process.isAlive else { return }
         task.cancel()
@@ -286,7 +318,7 @@ final class SimulatedDevice: @unchecked Sendable {
         }
         guard process.isAlive else { return }
         guard hasStopped == true else {
-            return self.model.fail("the agent of \(self.machine.name) didn't stop")
+            return self.model.fail(.run, "the agent of \(self.machine.name) didn't stop")
         }
         self.start()
     }
@@ -295,7 +327,7 @@ final class SimulatedDevice: @unchecked Sendable {
     private func setMounted(_ isMounted: Bool) throws(FileError) {
         guard self.machine.hasPower, isMounted != (self.user.folder == Self.folder) else { return }
         self.user.finish()
-        self.simulator.note(self.machine.name, isMounted ? "mounted" : "unmounted")
+        self.tell(isMounted ? "mounted" : "unmounted")
         let (folder, away) = (Self.name(Self.folder), Self.name(Self.unmountedFolder))
         try self.changeMounts { root throws(FileError) in
             guard isMounted else {
@@ -303,7 +335,7 @@ final class SimulatedDevice: @unchecked Sendable {
                 return try root.createFolder(folder)
             }
             if try !root.removeFolder(folder) {
-                self.model.fail("the agent of \(self.machine.name) wrote to the mount point")
+                self.model.fail(.mountPoint, "the agent of \(self.machine.name) wrote to it")
             }
             try root.rename(away, to: folder)
         }
@@ -321,6 +353,8 @@ final class SimulatedDevice: @unchecked Sendable {
         // These renames stand for mounts, so a power cut must not revert them.
         try root.sync([Self.name(Self.stateFolder)])
     }
+
+    private func tell(_ text: String) { self.model.script.tell(self.machine.name, text) }
 
     private static func name(_ path: String) -> [UInt8] { Array(path.utf8.dropFirst()) }
 }

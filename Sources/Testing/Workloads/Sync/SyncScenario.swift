@@ -25,6 +25,15 @@ struct SyncScenario {
     let unmounts: Bool
     /// Whether the last device only receives at first, and then becomes a clone of the first.
     let hasClone: Bool
+    /// Whether the folder starts with albums, which users renumber, share and delete in bulk.
+    let hasAlbums: Bool
+    /// Whether the only writer's device excludes a folder inside one of those.
+    let hasExclusion: Bool
+    /// Whether a project with an ignored file is moved into the share inside the folder.
+    let hasIgnoredFile: Bool
+    /// Whether both of the viewer's folders are shared with one user. Otherwise one has a link.
+    let hasOneRecipient: Bool
+    let hasFaults: Bool
     /// The names of files and folders. They are few, so that edits collide.
     let names: [String]
     /// What users do, repeated by weight.
@@ -43,19 +52,29 @@ struct SyncScenario {
     /// The faults of the devices, and after them of the nodes.
     let faults: FaultPlan
 
-    init(span: Duration, _ random: inout SeededGenerator) {
+    init(span: Duration, _ reduction: SyncReduction, _ random: inout SeededGenerator) {
         // A separate generator leaves the other seeds' scenarios as they were.
         var copy = random
         self.hasViewer = StableHash.mix(copy.next()).isMultiple(of: 4)
-        self.nodeCount = random.chance(0.8) ? 1 : 3
+        var stories = SeededGenerator(seed: copy.next())
+        // A feature that is switched off still draws its numbers, so that the others stay the same.
+        self.nodeCount = random.chance(0.8) || !reduction.has(.otherNodes) ? 1 : 3
         self.devices = (0..<2 + random.below(2)).map { _ in Self.fileSystem(&random) }
+            .prefix(!reduction.has(.otherDevices) ? 1 : reduction.has(.thirdDevice) ? 3 : 2)
+            .map { reduction.has(.oddDisks) ? $0 : FolderConditions() }
         self.hasOneWriter = random.chance(0.25) || self.hasViewer
         self.hasDriveWriter = !self.hasOneWriter && random.chance(0.5)
         self.isShared = random.chance(0.4) && !self.hasViewer
         self.hasShareInside = !self.isShared && !self.hasOneWriter && random.chance(0.5)
         self.changesRules = !self.hasOneWriter && random.chance(0.2)
         self.unmounts = random.chance(0.2)
-        self.hasClone = !self.hasOneWriter && random.chance(0.3)
+        self.hasClone =
+            !self.hasOneWriter && random.chance(0.3) && reduction.has(.clone)
+            && self.devices.count > 1
+        self.hasAlbums = stories.chance(self.hasViewer ? 0.8 : 0.15)
+        self.hasExclusion = stories.chance(0.5) && self.hasAlbums && self.hasViewer
+        self.hasIgnoredFile = stories.chance(0.7) && self.hasShareInside && !self.changesRules
+        self.hasOneRecipient = stories.chance(0.2)
         self.names =
             ["a", "b", "c.txt", "d", "e", "f"].prefix(2 + random.below(5))
             + (random.chance(0.3) ? ["A", "\u{fc}", "u\u{308}"] : [])
@@ -69,8 +88,12 @@ struct SyncScenario {
             [10, 10, 10, 10, 20, 100, 2000, 9000] + (random.chance(0.25) ? [300_000] : [])
             + (random.chance(0.02) ? [4_300_000] : [])
         self.syncProbability = random.chance(0.5) ? 1 : 0.5
-        self.raceProbability = random.chance(0.5) ? 0 : random.number(in: 0...0.03)
-        let hasFaults = random.chance(0.8)
+        let races = random.chance(0.5) ? 0 : random.number(in: 0...0.03)
+        self.raceProbability = reduction.has(.races) ? races : 0
+        let preemptions = stories.chance(0.5) ? 0 : stories.number(in: 0...0.05)
+        self.preemptionProbability = reduction.has(.preemption) ? preemptions : 0
+        let hasFaults = random.chance(0.8) && reduction.has(.faults)
+        self.hasFaults = hasFaults
         self.interruptionProbability =
             hasFaults && random.chance(0.6) ? random.number(in: 0...0.03) : 0
         var rates = hasFaults ? FaultRates.swarm(&random) : FaultRates()
@@ -80,12 +103,33 @@ struct SyncScenario {
         let count = self.devices.count + self.nodeCount
         let common = FaultPlan(rates, nodeCount: count, span: span, maxDown: count, &random)
         let own = hasFaults ? Self.faults(of: self.devices.count, span, &random) : []
-        self.faults = FaultPlan(
-            (common.events + own).map {
-                FaultPlan.Event(
-                    start: $0.start, length: min($0.length, span - $0.start), fault: $0.fault)
-            })
-        self.preemptionProbability = random.chance(0.5) ? 0 : random.number(in: 0...0.05)
+        self.faults = FaultPlan(common.events + own).ending(by: span)
+    }
+
+    /// The stories that users play, repeated by weight.
+    var stories: [DeviceUser.Story] {
+        (self.hasAlbums ? [.renumber, .renumber, .share, .share, .share, .deleteTwice] : [])
+            + (self.hasAlbums ? [.passThrough, .createAlbum] : [])
+            + (self.hasIgnoredFile ? [.share] : [])
+    }
+
+    /// Says how a device's disk differs from ext4.
+    static func describe(_ disk: FolderConditions) -> String {
+        let ext4 = FolderConditions()
+        let traits = [
+            (!disk.hasBirthTimes, "no birth times"),
+            (disk.inodeOffset > 0, "unstable inode numbers"),
+            (!disk.reusesInodes, "no reuse of inodes"),
+            (
+                disk.timeResolution != ext4.timeResolution,
+                "times in steps of \(disk.timeResolution)"
+            ),
+            (disk.foldsCase, "ignores case"), (!disk.canExchange, "no atomic swap"),
+            (disk.maxWatches != ext4.maxWatches, "\(disk.maxWatches) watches"),
+            (disk.maxQueuedEvents != ext4.maxQueuedEvents, "queues \(disk.maxQueuedEvents) events"),
+            (disk.eventLossProbability > 0, "loses events"),
+        ].filter(\.0).map(\.1)
+        return traits.isEmpty ? "ext4" : traits.joined(separator: ", ")
     }
 
     private static func fileSystem(_ random: inout SeededGenerator) -> FolderConditions {

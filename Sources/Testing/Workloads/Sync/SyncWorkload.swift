@@ -15,13 +15,15 @@ import Telemetry
 /// 1. All agents become up to date, all copies are then equal, and verifying them changes nothing.
 /// 2. Every edit that nobody knowingly overwrote or deleted is in a file (P12).
 /// 3. No file ever has content that nobody wrote.
-/// 4. If only one user writes, their agent never changes their folder.
+/// 4. If only one user writes, their agent changes their folder only as they have answered.
 /// 5. No agent writes to an empty mount point.
 /// 6. The local trashes have only synced content, and know where it came from.
 /// 7. A device that only receives never creates a conflict copy, however often it crashes.
 /// 8. With a share inside the folder, no edit gets into a drive in which no user has put it.
-/// 9. A share never has, even for one commit, an edit that its only writer hasn't put there, also
-///    if another member moves items within it.
+/// 9. No recipient or link ever reads, even for one commit, an edit that the only writer hasn't put
+///    there, also if another member moves items within the share (`ShareViewer`).
+/// 10. The server never has an ignored file, or a name that no user typed (`DriveObserver`).
+/// 11. No question is needless (`UserAnswers`), and an answer covers only what it showed.
 ///
 /// `@unchecked Sendable`: confined to the simulator's thread; see `Simulator`.
 package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
@@ -36,6 +38,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
     let model: EditModel
     private(set) var devices: [SimulatedDevice] = []
     private let cluster: SimulatedCluster
+    private let observer: DriveObserver
     private var writer: DriveWriter?
     /// Lists the drive with the share that is inside the folder.
     private var sharer: DriveWriter?
@@ -47,15 +50,21 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
     package var violations: [String] { self.model.violations }
     package var checkedOperations: Int { self.model.editCount }
 
-    init(_ cluster: SimulatedCluster, _ scenario: SyncScenario) {
+    init(_ cluster: SimulatedCluster, _ scenario: SyncScenario, _ script: SyncScript) {
         self.cluster = cluster
         self.scenario = scenario
-        self.model = EditModel(in: cluster.simulator)
+        self.model = EditModel(script, in: cluster.simulator)
+        self.observer = DriveObserver(self.model)
+        cluster.simulator.observers.append(self.observer)
+        for name in scenario.names + [Self.sharedFolder, ".holdfastignore"] {
+            self.model.type(name)
+        }
     }
 
     package convenience init(_ cluster: SimulatedCluster, span: Duration, random: SeededGenerator) {
         var random = random
-        self.init(cluster, SyncScenario(span: span, &random))
+        let scenario = SyncScenario(span: span, SyncReduction(), &random)
+        self.init(cluster, scenario, SyncScript(seed: random.next(), in: cluster.simulator))
     }
 
     /// Creates the users and the devices, and waits until each agent has set up its folder.
@@ -78,7 +87,8 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
         for index in self.scenario.devices.indices {
             let user = try await self.deviceSession(of: index == 1 ? guest : owner, for: path)
             let device = try SimulatedDevice(
-                index, self.cluster, self.scenario, self.model, client: user, remotePath: path)
+                index, self.cluster, self.scenario, self.model, drive: self.observer, client: user,
+                remotePath: path)
             self.devices.append(device)
             device.start()
         }
@@ -92,32 +102,72 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
             try await self.simulator.loop.sleep(for: .milliseconds(100))
         }
         self.writer = DriveWriter(drive, in: self.simulator, self.scenario, self.model)
-        if self.scenario.hasViewer, let drives = client.drives { try await self.addViewer(drives) }
+        guard let checker = self.devices[0].user.checker else { return }
+        if self.scenario.hasExclusion { try await self.addExcludedFolder(checker) }
+        if self.scenario.hasViewer, let drives = client.drives {
+            try await self.addGrants(drives, checker)
+            try await self.addLinks(drives, checker)
+        }
+        // The deletion guard goes by the server's clock, which a jump takes out of its ten minutes.
+        checker.checksDeletions = !self.scenario.faults.events.contains(where: \.fault.setsClock)
+        checker.resetDeletions()
     }
 
-    /// Shares the folders that the first device has uploaded with a `ShareViewer`.
-    private func addViewer(_ drives: DriveClient) async throws {
+    /// Creates the folder that the first device excludes, so that its user never has the content.
+    private func addExcludedFolder(_ checker: OnlyWriterChecker) async throws {
+        guard self.model.script.step("excluded") != nil else { return }
+        self.model.script.tell("d1", "excludes \(DeviceUser.excludedFolder)")
+        try await self.writer?.createFolder(DeviceUser.excludedFolder, with: "entry")
+        checker.hasExclusion = true
+        checker.expect(self.observer.entries(shownAs: [DeviceUser.excludedFolder]))
+        try await self.simulator.loop.sleep(for: .seconds(2))
+    }
+
+    /// Shares the folders of the `ShareViewer`, which the first device has uploaded.
+    private func addGrants(_ drives: DriveClient, _ checker: OnlyWriterChecker) async throws {
         let process = self.cluster.clientMachine.environment
         let guest = FileClient(
             process, loop: process.loops[0], options: try await self.signUp(Self.guest))
-        var shares: [(name: String, number: ItemNumber)] = []
-        for (remote, item) in try await self.writer?.list() ?? []
-        where ShareViewer.folders.contains(item.path) {
-            let folder = try await drives.existing("\(Self.owner)/\(item.path)")
-            let isEdited = item.path == ShareViewer.folders[0]
+        for path in ShareViewer.folders {
+            let isEdited = path == ShareViewer.folders[0]
+            guard isEdited || self.scenario.hasOneRecipient else {
+                try await self.addLink(to: path, drives, checker)
+                continue
+            }
+            let folder = try await drives.existing("\(Self.owner)/\(path)")
             try await drives.send(
                 Self.share(folder, with: Self.guest, as: isEdited ? .editor : .viewer))
             if isEdited {
                 self.editedShare = try await RemoteFolder.open(
                     folder.id, createsMissing: false, client: guest)
             }
-            shares.append((item.path, ItemNumber(rawValue: remote.number)))
+            self.model.script.tell(Self.owner, "shares \(path) with \(Self.guest)")
+            checker.share(path, with: Self.guest)
         }
-        guard shares.count == ShareViewer.folders.count, let viewer = UserName(Self.guest),
-            let drive = BucketName(Self.owner)
-        else { throw APIClient.StepError(step: "sharing \(ShareViewer.folders)") }
-        self.simulator.observers.append(
-            ShareViewer(viewer, of: shares, in: drive, self.model, self.simulator))
+    }
+
+    /// Creates public links to some files and folders.
+    private func addLinks(_ drives: DriveClient, _ checker: OnlyWriterChecker) async throws {
+        let skipped = [DeviceUser.largeFolder + "/", DeviceUser.excludedFolder]
+        for (_, item) in try await self.writer?.list() ?? []
+        where item.kind != .link && !ShareViewer.folders.contains(item.path)
+            && !skipped.contains(where: { item.path.hasBytePrefix($0) })
+        {
+            var random = self.model.script.generator("links to \(item.path)")
+            guard random.chance(item.kind == .folder ? 0.2 : 0.6),
+                self.model.script.step("link-\(item.path)") != nil
+            else { continue }
+            try await self.addLink(to: item.path, drives, checker)
+        }
+    }
+
+    private func addLink(to path: String, _ drives: DriveClient, _ checker: OnlyWriterChecker)
+        async throws
+    {
+        let file = try await drives.existing("\(Self.owner)/\(path)")
+        try await drives.send(API.createLink(file.id, body: .init(), about: file.path))
+        self.model.script.tell(Self.owner, "creates a link to \(path)")
+        checker.share(path, with: "the link of \(path)")
     }
 
     /// Has the guest share a folder with the owner.
@@ -134,6 +184,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
         while try await owner.drives?.sharedWithMe().isEmpty == true {
             try await self.simulator.loop.sleep(for: .milliseconds(100))
         }
+        self.model.script.tell(Self.guest, "shares '\(Self.sharedFolder)', which devices sync too")
         try await owner.drives?.send(
             API.answerShare(folder.id, body: .init(state: "accepted"), about: folder.id))
         let drive = try await RemoteFolder.open(Self.guest, createsMissing: false, client: client)
@@ -202,6 +253,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
         guard let verified = try await self.converge(writer) else { return }
         if verified != items {
             self.model.fail(
+                .divergence,
                 "verifying changed the drive: \(SyncItem.difference(verified, from: items))")
         }
         self.model.check(verified)
@@ -218,16 +270,19 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
         // Without birth times, an item that was moved and changed is a new one.
         guard conditions.maxWatches == .max, conditions.hasBirthTimes else { return }
         let member = DriveWriter(share, in: self.simulator, self.scenario, self.model)
-        for round in 0..<3 {
+        for round in 0..<3 where user.begin("cross-\(round)") {
             guard try await self.converge(writer) != nil else { return }
             let (folder, file) = ("from-\(round)", "from-\(round)/file")
             user.prepareToTakeOut(file, besides: "to-\(round)")
             guard try await self.converge(writer) != nil else { return }
             let listing = try await member.list()
+            let original = self.observer.entries(shownAs: ["\(ShareViewer.folders[0])/\(folder)"])
             let takesFolder = user.random.chance(0.7)
             user.takeOut(takesFolder ? folder : file, editing: file)
             try await self.simulator.loop.sleep(for: SyncScenario.pause(&user.random))
             let moved = takesFolder && user.random.chance(0.5) ? folder : file
+            // What the member moves may stay in the share as a separate item.
+            user.checker?.expect(original)
             await member.move(moved, into: "to-\(round)", in: listing)
         }
     }
@@ -241,7 +296,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
             try await self.simulator.loop.sleep(for: .seconds(1))
             for device in self.devices {
                 device.user.tidy()
-                device.attend()
+                device.attend(all: true)
             }
             let isLate = self.simulator.now >= end
             guard isLate || self.devices.allSatisfy({ $0.agent?.status.state == .upToDate }) else {
@@ -249,7 +304,9 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
             }
             var items = try await writer.list().map(\.item)
             if let sharer {
-                if items.contains(where: \.isShared) { self.model.fail("the share was uploaded") }
+                if items.contains(where: \.isShared) {
+                    self.model.fail(.leak, "the share was uploaded")
+                }
                 items = try await (items + sharer.list().map(\.item)).sorted { $0.path < $1.path }
             }
             let expected = items.filter { $0.path.hasBytePrefix(prefix) }.map {
@@ -263,6 +320,7 @@ package final class SyncWorkload: SimulatedWorkload, @unchecked Sendable {
             guard isLate else { continue }
             for device in behind {
                 self.model.fail(
+                    .divergence,
                     "\(device.machine.name) didn't converge: \(device.statusText); "
                         + SyncItem.difference(device.user.items(), from: expected))
             }
