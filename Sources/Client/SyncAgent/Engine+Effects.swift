@@ -36,7 +36,6 @@ extension Engine {
             guard !folder.hasLayout else { break }
             do { try LocalFolder.repairLayout(folder.tree, setup) } catch {}
         case .allowUpload(let path): self.allowUpload(of: path)
-        case .dismiss(let error): self.scanner.dismiss(error)
         case .acceptHidden: self.acceptHidden()
         case .pruneFormerRules: self.pruneFormerRules()
         case .waiveTrashLimit(let ids): folder.trashLimit.waived.formUnion(ids)
@@ -82,7 +81,7 @@ extension Engine {
             try self.folder.move(
                 entry, to: place, isAside: step.operation == .renameAside(to: place))
             // Patterns with a path may ignore other items at the new place.
-            if entry.isFolder, self.trees.rules.dependOnFolders {
+            if entry.isFolder, self.trees.rulesDependOnFolders {
                 self.scanner.mark(entry.id, .subtree)
             }
         case .delete:
@@ -160,7 +159,7 @@ extension Engine {
         self.folder.releaseStranded()
         for place in self.folder.unscanned { self.scanner.mark(place) }
         self.folder.unscanned = []
-        let hasRules = try onFolder { () throws(FileError) in try self.reloadRules() }
+        try onFolder { () throws(FileError) in try self.reloadRules() }
         guard self.scanner.isDirty else { return nil }
         let isFull = self.scanner.willScanAll
         try self.scanner.scan { self.setup.inbox.isCancelled }
@@ -172,7 +171,8 @@ extension Engine {
             return try self.folder.tree.status(Array(SyncCore.unsynced.utf8)) != nil
         }
         return ScanResult(
-            fullDuration: isFull ? self.now - start : nil, hasRules: hasRules,
+            fullDuration: isFull ? self.now - start : nil,
+            hasRules: self.scanner.rules.unread.isEmpty,
             hasUnsynced: hasUnsynced)
     }
 }

@@ -3,54 +3,98 @@ import Primitives
 import SyncPlan
 
 extension Engine {
+    /// How long an origin outlasts its folder, so that the agent where that arrives has seen it.
+    private static let originLifetimeMilliseconds: Int64 = 86_400_000
+
     /// Lets the formerly ignored files at or below a path be uploaded.
     func allowUpload(of path: String) { self.folder.former.rules.confirm(path) }
 
-    /// Records that the user accepts what other users' moves have made ignored.
+    /// Records that the user accepts what other users' changes have made ignored.
     func acceptHidden() { self.folder.former.rules.acceptHidden() }
 
-    /// Reads the ignore file if it may have changed, unless an editor is in the middle of a save.
-    /// Returns whether the rules are current.
-    func reloadRules() throws(FileError) -> Bool {
-        let (tree, path) = (self.folder.tree, Array(SyncRules.ignoreFile.utf8))
-        let status = try tree.status(path)
-        let entry = self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .local)
-        let isUnhashed = entry != nil && entry?.local?.content?.hash == nil
-        guard self.ignoreFile != .some(status) || isUnhashed || self.scanner.willScanAll else {
-            return true
+    /// Has the next scan read the ignore files whose changes may have caused no event.
+    func reloadRules() throws(FileError) {
+        let status = try self.folder.tree.status(Array(SyncRules.ignoreFile.utf8))
+        if exchange(&self.ignoreFile, with: .some(status)) != .some(status) {
+            self.scanner.mark(.root, .listing)
         }
-        var patterns: [UInt8] = []
-        let remote = self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote)
-        // The lookups ignore case, so they also find a file that was renamed to another case.
-        let isRenamed = entry?.local.map { $0.place.name != SyncRules.ignoreFile } == true
-        let isBeingSaved =
-            status == nil ? remote?.localStamp != nil && !isRenamed : tree.isOpenForWriting(path)
-        // Half a file, or none, would mean fewer rules, and ignored files would be uploaded.
-        if isBeingSaved, self.ignoreFile != nil { return false }
-        if status?.kind == .file {
-            do {
-                let file = try tree.open(path, .read)
-                defer { file.close() }
-                patterns = try file.read(IgnoreRules.maxTextBytes, at: 0)
-            } catch .notFound { return false }
-        }
-        self.ignoreFile = .some(status)
-        let rules = SyncRules(patterns: patterns, excludedPaths: self.setup.excludedPaths)
-        guard rules != self.trees.rules else { return true }
-        self.core.observe(.rulesChanged(rules))
-        self.scanner.mark(.root, .subtree)
-        return true
-    }
-
-    func pruneFormerRules() {
-        self.folder.former.rules.prune(under: self.trees.rules) { path in
-            [Side.local, .remote].contains { side in
-                path.splitBytes(separator: "/").reduce(EntryID?.some(.root)) { folder, name in
-                    folder.flatMap {
-                        self.trees.entry(at: Place($0, String(name)), on: side)?.id
-                    }
-                } != nil
+        for id in self.scanner.rules.unread.keys where id != .detached {
+            if self.trees.path(of: id, on: .local) == nil {
+                self.scanner.rules.unread[id] = nil
+            } else {
+                self.scanner.mark(id, .listing)
             }
         }
+        if self.setup.isShare { try self.reloadOuterRules() }
+        if self.scanner.willScanAll { self.scanner.rules.isPruneDue = true }
+    }
+
+    /// Reads the ignore file of the synced folder that this share is in.
+    private func reloadOuterRules() throws(FileError) {
+        let top = try self.setup.environment.openFolder(self.setup.topFolder)
+        defer { top.close() }
+        let path = Array(SyncRules.ignoreFile.utf8)
+        let status = try top.status(path)
+        guard
+            exchange(&self.scanner.rules.outerFile, with: .some(status)) != .some(status)
+                || self.scanner.willScanAll || self.scanner.rules.unread[.detached] != nil
+        else { return }
+        var (rules, problem) = (IgnoreRules?.none, ItemError?.none)
+        do { rules = try top.ignoreRules(at: path) } catch { problem = error.about("the top ") }
+        if exchange(&self.scanner.rules.unread[.detached], with: problem) != problem {
+            self.scanner.mark(.root, .subtree)
+        }
+        guard let rules else { return }
+        let name = Array(self.setup.options.folder.utf8.dropFirst(self.setup.topFolder.utf8.count))
+        let file = FolderRules([.init(.top, rules)])
+        var budget = IgnoreRules.maxSteps
+        let isIgnored = rules.matches(name, isFolder: true, budget: &budget)
+        let layer = FolderRules.Layer(
+            .outer, isIgnored ? IgnoreRules(Array("*".utf8)) : rules, lead: name + "/".utf8)
+        guard layer != self.trees.outerRules else { return }
+        // The top folder's agent knows whether another user has made the change.
+        let theirs = try FormerRulesFile(top, isOwn: false).rules.records[[]]?
+            .last { !$0.isOwn && $0.after == file }
+        let before = self.trees.folderRules(of: .root, on: .local)
+        self.core.observe(.outerRulesChanged(layer))
+        if !self.trees.isNew { self.scanner.didChangeRules(of: .root, at: "", before, as: theirs) }
+        self.scanner.mark(.root, .subtree)
+    }
+
+    /// Drops the records that a complete scan has shown to be obsolete.
+    func pruneFormerRules() {
+        let trees = self.trees
+        self.folder.former.rules.dropOwn { [scanner] in
+            scanner.skipped.flatMap { folder, names in
+                names.filter { $0.value.error == .noLongerIgnored }.keys.compactMap {
+                    trees.path(to: Place(folder, String(repairing: $0)), on: .local)
+                }
+            }
+        }
+        guard exchange(&self.scanner.rules.isPruneDue, with: false) else { return }
+        self.folder.former.rules.prune { path in
+            if let id = trees.entry(atPath: path, on: .local) {
+                return trees.folderRules(of: id, on: .local)
+            }
+            return trees.entry(atPath: path, on: .remote).map { _ in .nothing }
+        }
+        let now = self.setup.environment.wallClock.milliseconds
+        for (origin, (_, since)) in self.folder.former.origins {
+            let new = self.folder.tree.has(origin) ? nil : since ?? now
+            if now - (new ?? now) > Self.originLifetimeMilliseconds {
+                self.folder.former.origins[origin] = nil
+            } else if new != since {
+                self.folder.former.origins[origin]?.missingSince = new
+            }
+        }
+    }
+}
+
+extension SyncContext {
+    /// The synced folder, which for a share is the one that it is in.
+    var topFolder: String {
+        let path = self.options.folder
+        guard self.isShare, let end = path.lastByteIndex(of: "/") else { return path }
+        return String(repairing: path.utf8[...end])
     }
 }

@@ -23,6 +23,7 @@ extension Engine {
         }
         let (names, rules) = (path.splitBytes(separator: "/").map(String.init), self.trees.rules)
         var id = EntryID?.some(.root)
+        var ignored = self.trees.folderRules(of: .root, on: .local)
         for (index, name) in names.enumerated() {
             if let skipped = id.flatMap({ self.scanner.skipped[$0]?[Array(name.utf8)] }) {
                 return FileState(.notSynced, reason: skipped.error.message)
@@ -32,9 +33,10 @@ extension Engine {
             }
             let part = names[...index].joined(separator: "/")
             let isFolder = entry?.isFolder ?? (part != path || onDisk?.kind == .directory)
-            if rules.ignores(part, isFolder: isFolder) { return FileState(.ignored) }
+            if ignored.ignores(Array(name.utf8), isFolder: isFolder) { return FileState(.ignored) }
             if entry?.local == nil, rules.deselects(part) { return FileState(.excluded) }
             id = entry?.id
+            ignored = ignored.below("\(name)/".utf8).adding(id.map(self.trees.ignoreFile))
         }
         guard let target = id else { return FileState(onDisk == nil ? .missing : .syncing) }
         func isInside(_ id: EntryID) -> Bool {

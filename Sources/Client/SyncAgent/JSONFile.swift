@@ -34,7 +34,7 @@ struct JSONFile<Value: Codable> {
         try file.write([UInt8(ascii: "\n")] + line, at: file.sizeBytes())
     }
 
-    private var draft: Self { Self(tree: self.tree, path: self.path + ".new".utf8) }
+    var draft: Self { Self(tree: self.tree, path: self.path + ".new".utf8) }
 
     /// Replaces all values durably. After a crash, call `finishReplacing` before `read`.
     func replace(with values: [Value]) throws(FileError) {

@@ -59,7 +59,7 @@ extension LocalFolder {
         // With no state listed for it, the old file comes back as a conflict copy.
         let old = entry.local == nil || keepsLocal ? [] : [try self.willDisplace(entry, at: text)]
         let (new, installed) = try onItem {
-            try self.willChange(text)
+            try self.willChange(text, of: entry, to: download)
             // Permissions come before the rename, so that a private file is never readable.
             if !content.isLink, let model = self.permissionSource(for: entry, at: place) {
                 try self.tree.copyPermissions(from: model, to: download)
@@ -111,7 +111,7 @@ extension LocalFolder {
         let text = String(repairing: path)
         let state = try self.willDisplace(entry, at: text)
         try onItem {
-            try self.willChange(text)
+            try self.willChange(text, of: entry, to: nil)
             let displaced = try self.temporary(for: path) + Self.displacedName(entry.id, [state])
             try self.tree.rename(path, to: displaced)
             self.release(displaced)

@@ -36,6 +36,7 @@ final class LocalFolder {
     /// Passes an observation to the core, after which `trees` show it.
     var report: (Observation) -> Void = { _ in brokenInvariant("the engine connects its core") }
     let features: DiskFeatures
+    let setup: SyncContext
     /// A number that a remount keeps, and that differs in a copy of the folder.
     let identity: UInt64
     let log: @Sendable (SyncEvent) -> Void
@@ -63,7 +64,7 @@ final class LocalFolder {
         self.former = try FormerRulesFile(tree)
         self.trash = try LocalTrash(tree, setup.environment)
         self.trashLimit = TrashLimit(self.trash, maxBytes: setup.options.maxTrashBytes)
-        self.tree = tree
+        (self.tree, self.setup) = (tree, setup)
         self.trees = trees
         self.log = setup.options.log
         self.author = (
@@ -130,13 +131,14 @@ final class LocalFolder {
 
     func move(_ entry: SyncEntry, to place: Place, isAside: Bool) throws(ItemError) {
         let (from, to) = (try self.path(of: entry), try self.path(to: place))
-        try self.willMove(entry, from: from, to: to)
+        try self.willMove(entry, from: from, to: to, at: place)
         let isConflict = isAside && ConflictName.original(of: place.name) != nil
         if isConflict, place.parent != entry.local?.place.parent {
             self.keepPrivate(Array(from.utf8), isFolder: entry.isFolder)
         }
         do {
-            for path in [from, to] { try self.willChange(path) }
+            try self.willChange(from, of: entry, to: nil)
+            try self.willChange(to, of: entry, to: Array(from.utf8))
             try self.tree.rename(Array(from.utf8), to: Array(to.utf8))
         } catch {
             guard error.isCrossDevice, !isAside else { throw ItemError(error) }

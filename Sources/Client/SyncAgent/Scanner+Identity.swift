@@ -75,11 +75,12 @@ extension Scanner {
             if let old = owner.local?.place { self.visitLater(old) }
             entry = owner
         }
+        if isFolder { self.willFindFolder(entry, at: place, status) }
         self.report(entry, at: place, status)
         guard isFolder, let id = (entry ?? self.trees.entry(at: place, on: .local))?.id else {
             return
         }
-        self.didFindFolder(id, at: place)
+        if entry == nil { self.rules.newFolders.insert(id) }
         // The watches below a renamed folder stay valid, so its contents needn't be scanned. But a
         // move to another folder may share them, and the event of a deletion may be late or lost.
         var isOnlyRenamed =
@@ -87,7 +88,7 @@ extension Scanner {
             && entry?.remote?.place.parent == place.parent && entry?.sent.isEmpty == true
         if case .subtree = scope { isOnlyRenamed = false }
         self.work.append(
-            (id, isOnlyRenamed && !self.trees.rules.dependOnFolders ? .listing : .subtree))
+            (id, isOnlyRenamed && !self.trees.rulesDependOnFolders ? .listing : .subtree))
         self.hasMovedFolder = self.hasMovedFolder || entry?.local != nil
     }
 

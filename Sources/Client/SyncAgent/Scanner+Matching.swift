@@ -10,13 +10,15 @@ extension Scanner {
         var missing = Dictionary(zip(names, listing.known)) { first, _ in first }
         var arrivals: [(place: Place, status: EntryStatus)] = []
         let isDeepest = path.utf8.count { $0 == UInt8(ascii: "/") } >= Self.maxDepth
-        let rules = self.trees.rules
+        let rules = self.trees.folderRules(of: folder, on: .local)
+        let unread = self.unreadRules(above: folder)
         for item in listing.found {
             let place = Place(folder, String(repairing: item.name))
             let itemPath = path.isEmpty ? place.name : "\(path)/\(place.name)"
             guard item.status.errno == 0 else {
                 // Its entry stays as it is, since nothing shows that the item is gone.
                 missing[item.name] = nil
+                if rules.ignores(item.name, isFolder: true) { continue }
                 self.skipFailed(item, in: folder, at: itemPath)
                 continue
             }
@@ -25,7 +27,7 @@ extension Scanner {
             if entry != nil { missing[item.name] = nil }
             let isFolder = item.status.kind == .directory
             var budget = IgnoreRules.maxSteps
-            if rules.ignores(itemPath, isFolder: isFolder, budget: &budget) {
+            if rules.ignores(item.name, isFolder: isFolder, budget: &budget) {
                 if let entry { self.folder.report(.untracked(entry.id)) }
                 self.ignore(item, at: place, itemPath)
                 if budget < 0 { self.skip(item.name, in: folder, item.status, .complexPatterns) }
@@ -52,17 +54,33 @@ extension Scanner {
                 self.skip(item.name, in: folder, item.status, isDeepest ? .tooDeep : .excluded)
             } else if itemPath == SyncCore.unsynced, self.trees.position.wasRevoked {
                 self.skip(item.name, in: folder, item.status, .setAside)
+            } else if let unread, self.isNew(item, at: place) {
+                self.skip(item.name, in: folder, item.status, unread)
             } else {
                 arrivals.append((place, item.status))
             }
         }
         for (name, entry) in zip(names, listing.known) where missing[name] != nil {
-            if entry.isFolder, let name = entry.local?.place.name {
-                self.missingFolders[folder, default: [:]][name] = entry.id
-            }
-            self.folder.report(.missing(entry.id))
+            self.detach(entry)
         }
         for (place, status) in arrivals { self.identify(place, status, scope) }
+    }
+
+    private func detach(_ entry: SyncEntry) {
+        if entry.isFolder, let place = entry.local?.place {
+            self.missingFolders[place.parent, default: [:]][place.name] = entry.id
+            self.rules.lastPlaces[entry.id] = place
+        }
+        self.folder.report(.missing(entry.id))
+    }
+
+    /// Returns whether an item is neither an ignore file, nor a synced one that was saved or moved.
+    private func isNew(_ item: FolderEntry, at place: Place) -> Bool {
+        let (twin, stamp) = (self.trees.entry(at: place, on: .remote), LocalStamp(item.status))
+        return place.name != SyncRules.ignoreFile && twin?.localStamp == nil
+            && twin?.incoming == nil
+            && (!self.folder.features.trustsInodes
+                || self.trees.entry(withInode: stamp.inode)?.synced == nil)
     }
 
     /// Counts an ignored item, and reports it if another user's change may be hiding an edit.
@@ -71,24 +89,15 @@ extension Scanner {
         self.ignored[place.parent, default: []].insert(item.name)
         let (status, accepted) = (item.status, self.trees.position.acceptedRules)
         let isFolder = status.kind == .directory
-        let isNew = accepted?.ignores(path, isFolder: isFolder) == false
         guard
-            isNew
-                || self.folder.former.rules.hides(path, isFolder: isFolder, under: self.trees.rules)
+            accepted?.ignores(path, isFolder: isFolder) == false
+                || self.folder.former.rules.hides(path, isFolder: isFolder)
         else { return }
         let twin = self.trees.entry(at: place, on: .remote)
         if twin?.remote?.content?.sizeBytes != status.sizeBytes
             || twin?.remoteStamp?.modified != status.modifiedNanoseconds
         {
-            self.skip(item.name, in: place.parent, status, isNew ? .newlyIgnored : .hiddenByMove)
-        }
-    }
-
-    /// Stops listing the names that have `error`.
-    func dismiss(_ error: ItemError) {
-        let listed = self.skipped.filter { $0.value.values.contains { $0.error == error } }
-        for (folder, names) in listed {
-            self.skipped[folder] = names.filter { $0.value.error != error }
+            self.skip(item.name, in: place.parent, status, .newlyIgnored)
         }
     }
 
@@ -105,18 +114,8 @@ extension Scanner {
 
     /// Lists a name that can't be examined, such as a mount whose server is gone.
     private func skipFailed(_ item: FolderEntry, in folder: EntryID, at path: String) {
-        guard !self.trees.rules.ignores(path, isFolder: true) else { return }
         let error = FileError.system(call: "statx", path: path, errno: item.status.errno)
         self.skipped[folder, default: [:]][item.name] = SkippedItem(ItemError(error))
         self.failed[folder, default: []].insert(item.name)
-    }
-
-    /// Lets the former rules follow a folder that the user has moved.
-    func didFindFolder(_ id: EntryID, at place: Place) {
-        guard !self.folder.former.rules.records.isEmpty,
-            let from = self.trees.path(of: id, on: .remote),
-            let to = self.trees.path(to: place, on: .local)
-        else { return }
-        self.folder.former.rules.move(from, to: to, under: nil)
     }
 }

@@ -51,6 +51,7 @@ final class Scanner {
     var skipped: [EntryID: [[UInt8]: SkippedItem]] = [:]
     /// The names that the rules ignore, by folder.
     var ignored: [EntryID: Set<[UInt8]>] = [:]
+    var rules = Rules()
     /// The shares at the top of the folder, if it has any.
     var shares: ShareGroup?
     /// The identities of the folders that have had a share's marker, which `rm -rf` may take first.
@@ -147,6 +148,7 @@ final class Scanner {
         self.noteUnreadable()
         if exchange(&self.mayHaveMisplaced, with: false) { self.findMisplaced() }
         (self.missingFolders, self.written, self.replacedInodes) = ([:], [:], [])
+        (self.rules.newFolders, self.rules.lastPlaces, self.rules.origins) = ([], [:], nil)
         // What is left stays marked, so that `isDirty` shows that the scan is incomplete.
         for (id, scope) in self.work + Self.ordered(self.stalled) + (self.undecided ?? [])
         where id == .root || self.trees.path(of: id, on: .local) != nil {
@@ -171,6 +173,9 @@ final class Scanner {
             guard try self.folder.hasFolder(id, at: path) else { throw .notFound(path: path) }
             if self.untracksShare(id, listing) { return }
             if let watch = listing.watch { self.watches[watch] = id }
+            if self.readRules(of: id, at: path, listing, scope) {
+                return self.work.append((id, .subtree))
+            }
             if listing.isWhole { (self.skipped[id], self.ignored[id]) = (nil, nil) }
             if listing.isWhole, self.folder.isOnlyMetadata(listing.found, in: path) {
                 self.folder.report(.foundEmpty(id))
@@ -179,6 +184,7 @@ final class Scanner {
             // A settled file is known not to be ignored, but only under its remote path.
             if self.trees.path(of: id, on: .remote) == path { listing.removeUnchanged() }
             self.compare(listing, of: id, at: path, scope)
+            self.noteOrigin(id, at: path)
             for item in listing.found
             where listing.isWhole && item.name.starts(with: SyncRules.temporaryPrefix.utf8) {
                 try self.folder.cleanUp((path.isEmpty ? [] : Array("\(path)/".utf8)) + item.name)

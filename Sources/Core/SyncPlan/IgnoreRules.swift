@@ -5,11 +5,12 @@ import Primitives
 /// As in git, patterns match bytes and are case-sensitive, the last matching pattern decides, and a
 /// malformed pattern matches nothing. Other users write the patterns and the paths, so matching
 /// has a budget.
-public struct IgnoreRules: Sendable, Equatable {
-    /// Only this much of an ignore file is read.
+public struct IgnoreRules: Sendable, Hashable {
+    /// Only this much of an ignore file is used.
     public static let maxTextBytes = 32 << 10
     /// The steps for one path. An ordinary pattern takes two or three.
     public static let maxSteps = 1 << 16
+    public static let empty = IgnoreRules([])
 
     /// One element of a pattern over a sequence: of bytes in a name, or of names in a path.
     private enum Step<Test: Sendable & Equatable>: Sendable, Equatable {
@@ -49,6 +50,7 @@ public struct IgnoreRules: Sendable, Equatable {
     private static let star = UInt8(ascii: "*")
     private static let backslash = UInt8(ascii: "\\")
 
+    public let text: [UInt8]
     private let rules: [Rule]
     /// The rules that can match a name without a leading dot, which most default ones can't.
     private let visibleRules: [Rule]
@@ -56,10 +58,27 @@ public struct IgnoreRules: Sendable, Equatable {
     /// what is ignored in it.
     public let hasAnchoredPatterns: Bool
 
+    public var isEmpty: Bool { self.rules.isEmpty }
+
+    public static func == (a: Self, b: Self) -> Bool { a.text == b.text }
+    public func hash(into hasher: inout Hasher) { hasher.combine(self.text) }
+
+    /// Creates rules that match these names in their folder, or everything if those are too many.
+    public init(names: [[UInt8]]) {
+        var text: [UInt8] = []
+        for name in names.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            text.append(Self.slash)
+            for byte in name { text += [Self.backslash, byte] }
+            text.append(10)
+        }
+        self.init(text.count > Self.maxTextBytes ? [Self.star] : text)
+    }
+
     public init(_ text: [UInt8]) {
         var rest = text.prefix(Self.maxTextBytes)
         // Drop the line that the limit cuts: `*.log` cut down to `*` would ignore everything.
         if text.count > Self.maxTextBytes { rest = rest[..<(rest.lastIndex(of: 10) ?? 0)] }
+        self.text = text
         self.rules = rest.split(separator: 10).compactMap(Self.rule)
         self.visibleRules = self.rules.filter {
             guard case .name(let steps) = $0.pattern else { return true }
@@ -75,6 +94,11 @@ public struct IgnoreRules: Sendable, Equatable {
     /// - Parameter path: The names from the root, joined by slashes.
     /// - Returns: `true` also if `budget` becomes negative, since an ignored entry is left alone.
     public func matches(_ path: [UInt8], isFolder: Bool, budget: inout Int) -> Bool {
+        self.verdict(path, isFolder: isFolder, budget: &budget) == true
+    }
+
+    /// Like `matches`, but returns `nil` if no pattern matches, and `false` for a negated one.
+    func verdict(_ path: [UInt8], isFolder: Bool, budget: inout Int) -> Bool? {
         let name = path[(path.lastIndex(of: Self.slash).map { $0 + 1 } ?? 0)...]
         let names = self.hasAnchoredPatterns ? path.split(separator: Self.slash) : []
         let last = (name.first == UInt8(ascii: ".") ? self.rules : self.visibleRules).last { rule in
@@ -87,11 +111,12 @@ public struct IgnoreRules: Sendable, Equatable {
                 return Self.matches(steps[...], names[...], &budget, by: Self.matches)
             }
         }
-        return budget < 0 || last?.isNegated == false
+        return budget < 0 ? true : last.map { !$0.isNegated }
     }
 
     /// Returns whether these rules only add to what `other` ignores. It may miss such a case.
     func covers(_ other: IgnoreRules) -> Bool {
+        guard self != other else { return true }
         var rest = other.rules[...]
         for rule in self.rules {
             if rule == rest.first { rest.removeFirst() } else if rule.isNegated { return false }
@@ -102,6 +127,7 @@ public struct IgnoreRules: Sendable, Equatable {
     /// Returns whether two folders match the same beginnings of all patterns, so that the same
     /// names are ignored below both. It may miss such a case.
     func isSame(below first: [UInt8], and second: [UInt8]) -> Bool {
+        guard self.hasAnchoredPatterns else { return true }
         let folders = [first, second].map { $0.split(separator: Self.slash)[...] }
         var budget = Self.maxSteps
         return self.rules.allSatisfy { rule in

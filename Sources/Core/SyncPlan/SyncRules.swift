@@ -1,6 +1,6 @@
 import Primitives
 
-/// Decides which paths are not synced. Paths are relative to the synced folder.
+/// The top ignore file and selective sync. Paths are relative to the synced folder.
 public struct SyncRules: Equatable, Sendable {
     /// The folder that holds the agent's state.
     public static let stateFolder = ".holdfast"
@@ -41,6 +41,8 @@ public struct SyncRules: Equatable, Sendable {
         ],
     ].joined().map { "\($0)\n" }.joined()
 
+    static let defaults = IgnoreRules(Array(Self.defaultPatterns.utf8))
+
     public let patterns: [UInt8]
     public let excludedPaths: [String]
     let ignored: IgnoreRules
@@ -53,15 +55,13 @@ public struct SyncRules: Equatable, Sendable {
     /// Creates the rules.
     ///
     /// - Parameters:
-    ///   - patterns: The content of the ignore file.
+    ///   - patterns: The text of the ignore file, in UTF-8.
     ///   - excludedPaths: The paths that selective sync leaves on the server, and the exceptions
     ///     to them, which end with `inclusionSuffix`.
     public init(patterns: [UInt8] = [], excludedPaths: [String] = []) {
         self.patterns = patterns
         self.excludedPaths = excludedPaths
-        let hasByteOrderMark = patterns.starts(with: "\u{feff}".utf8)
-        self.ignored = IgnoreRules(
-            Array(Self.defaultPatterns.utf8) + patterns.dropFirst(hasByteOrderMark ? 3 : 0))
+        self.ignored = IgnoreRules(patterns)
         func key(_ names: ArraySlice<Substring>) -> [UInt8] {
             FoldedName.of(names.joined(separator: "/"))
         }
@@ -83,7 +83,7 @@ public struct SyncRules: Equatable, Sendable {
     }
 
     /// Whether moving a folder can change which of its contents are synced.
-    public var dependOnFolders: Bool {
+    var dependOnFolders: Bool {
         self.ignored.hasAnchoredPatterns || !self.excludedKeys.isEmpty
     }
 
@@ -96,17 +96,8 @@ public struct SyncRules: Equatable, Sendable {
 
     /// Like `ignores(_:isFolder:)`. The path counts as ignored if `budget` becomes negative.
     public func ignores(_ path: String, isFolder: Bool, budget: inout Int) -> Bool {
-        let name =
-            path.lastByteIndex(of: "/").map { path.utf8[$0...].dropFirst() } ?? path[...].utf8
-        if name.first == UInt8(ascii: "."),
-            case let key = FoldedName.of(String(repairing: name)),
-            Self.ownNames.contains(where: { key.elementsEqual($0.utf8) })
-                || key.starts(with: Self.temporaryPrefix.utf8)
-        {
-            return true
-        }
-        return path != Self.ignoreFile
-            && self.ignored.matches(Array(path.utf8), isFolder: isFolder, budget: &budget)
+        FolderRules([.init(.top, self.ignored)])
+            .ignores(Array(path.utf8), isFolder: isFolder, budget: &budget)
     }
 
     /// Returns whether selective sync excludes a path, given that it doesn't exclude its folder.

@@ -27,6 +27,7 @@ import Wire
     /// Whether access was revoked, until it is back and the unsent edits have been dealt with.
     public var wasRevoked = false
     /// The rules from before another user changed the ignore file, until this one accepts that.
+    /// Only release 0.3.0 has set them.
     public var acceptedRules: SyncRules?
 }
 
@@ -90,6 +91,8 @@ enum SyncStateFormat {
         case origin = 12
         /// The `Agenda`.
         case agenda = 13
+        /// One of the `IgnoreFiles`, by the ID of its folder.
+        case ignoreFile = 14
     }
 
     /// Smaller files are cheaper to send again than to index.

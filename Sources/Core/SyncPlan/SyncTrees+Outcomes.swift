@@ -302,6 +302,7 @@ extension SyncTrees {
                 if entry.synced?.place.parent == oldID { entry.synced?.place.parent = id }
             }
         }
+        if self.ignoreFiles.nested[id] != nil { self.reviewContents(of: id) }
     }
 
     /// Returns whether an owner-only folder is just what downloading `remote` would have left.

@@ -60,7 +60,7 @@ extension SyncTrees {
     /// - Returns: `false` if the result is not a tree of valid names. The trees must then be
     ///   discarded without a commit.
     @_spi(Testing) public func apply(_ update: RemoteUpdate) -> Bool {
-        let rules = self.rulesBeforeUpdate
+        let anchors = self.rules.excludedPaths.map(self.anchor)
         var removed: [EntryID] = []
         if update.isComplete {
             self.walk(.root, on: .remote) { entry in
@@ -100,7 +100,7 @@ extension SyncTrees {
                 return true
             }
         }
-        self.reviewRules(since: rules)
+        self.moveExcludedPaths(to: anchors)
         return self.reviewMoves(changed.map(\.old))
     }
 

@@ -52,7 +52,8 @@ public final class SyncTrees {
     var readers = ReaderAnswers()
     var unfinishedMoves = UnfinishedMoves()
     private var rows = (
-        guard: StoredRow(DeletionGuard()), agenda: StoredRow(Agenda()), hasUnfinishedMoves: false
+        guard: StoredRow(DeletionGuard()), agenda: StoredRow(Agenda()), hasUnfinishedMoves: false,
+        ignoreFiles: IgnoreFiles()
     )
     /// The number of remote items that are excluded, once it has been needed.
     private var excludedCount: Int?
@@ -109,6 +110,10 @@ public final class SyncTrees {
         self.rows.hasUnfinishedMoves = self.unfinishedMoves != UnfinishedMoves()
         self.load(.deletionGuard) { self.rows.guard = StoredRow($1) }
         self.load(.agenda) { self.rows.agenda = StoredRow($1) }
+        self.scan(Format.key(.ignoreFile)) { self.ignoreFiles.load(id($0.key), $0.value) }
+        for id in self.ignoreFiles.nested.keys.sorted() where self[id] == nil {
+            self.ignoreFiles.set(.empty, for: id)
+        }
         try self.check()
     }
 
@@ -120,6 +125,11 @@ public final class SyncTrees {
     var deletionGuard: DeletionGuard {
         get { self.rows.guard.value }
         _modify { yield &self.rows.guard.value }
+    }
+
+    var ignoreFiles: IgnoreFiles {
+        get { self.rows.ignoreFiles }
+        _modify { yield &self.rows.ignoreFiles }
     }
 
     public internal(set) var agenda: Agenda {
@@ -146,7 +156,7 @@ public final class SyncTrees {
     }
 
     /// Whether no remote tree has been committed yet.
-    var isNew: Bool { self.storedHeader.position.cursor.isEmpty }
+    public var isNew: Bool { self.storedHeader.position.cursor.isEmpty }
     public var totals: TreeTotals { self.header.totals }
     public var rules: SyncRules { self.header.rules }
     /// The local conflict copies.
@@ -258,6 +268,7 @@ public final class SyncTrees {
             !self.changed.isEmpty || !self.newDisplaced.isEmpty || self.header != self.storedHeader
                 || self.moved.moves != self.moved.stored || self.rows.guard.hasChanged
                 || self.rows.agenda.hasChanged || self.rows.hasUnfinishedMoves
+                || !self.ignoreFiles.changes.isEmpty
         else { return }
         // All deletions come first, since one entry may have taken over another's keys.
         var (batch, puts) = (WriteBatch(), exchange(&self.newDisplaced, with: WriteBatch()))
@@ -389,6 +400,7 @@ public final class SyncTrees {
     }
 
     private func recordRows(in batch: inout WriteBatch) {
+        batch.append(self.ignoreFiles.takeChanges())
         for case (let kind, let bytes?) in [
             (Format.Kind.deletionGuard, self.rows.guard.takeChange()),
             (.agenda, self.rows.agenda.takeChange()),

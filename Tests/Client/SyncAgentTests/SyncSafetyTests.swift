@@ -226,18 +226,19 @@ struct SyncSafetyTests {
         }
     }
 
-    @Test func `the user's own rename uploads what was ignored, unless it is held`() throws {
+    @Test func `the user's own rename is asked about too, until the folder is back`() throws {
         try SyncStory.run { story in
             try await Self.hideSecret(story)
             try await story.move("app", to: "theirs")
             await story.sync()
             for (from, to, problems) in [
                 ("theirs", "mine", ["mine/config/secret: no-longer-ignored"]), ("mine", "app", []),
-                ("app", "open", []),
+                ("app", "open", ["open/config/secret: no-longer-ignored"]),
             ] {
                 try story.tree.rename(Array(from.utf8), to: Array(to.utf8))
                 #expect(await story.sync() == problems)
             }
+            #expect(await story.sync(uploads: "open") == [])
             _ = try await story.file("open/config/secret")
         }
     }

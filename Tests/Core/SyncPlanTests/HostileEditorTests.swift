@@ -18,7 +18,10 @@ struct HostileEditorTests {
         let isIgnored = rules.ignores(Self.path, isFolder: false, budget: &budget)
         #expect(isIgnored && (-2..<0).contains(budget))
         #expect(!rules.ignores("notes.txt", isFolder: false))
-        #expect(FormerRules([.init(rules)]).ignores(Self.path, isFolder: false))
+        var former = FormerRules()
+        let before = FolderRules([]).adding(IgnoreRules(rules.patterns))
+        former.add(.init(before: before, after: FolderRules([])), at: [])
+        #expect(former.ignores(Self.path, isFolder: false))
     }
 
     @Test func `a full file of ordinary patterns stays within the budget`() {

@@ -9,9 +9,17 @@ struct SyncRulesTests {
         #expect(paths.map { negated.ignores($0, isFolder: false) } == [true, false, false])
     }
 
-    @Test func `a byte order mark is not part of the first pattern`() {
-        let rules = SyncRules(patterns: Array("\u{feff}secret\n".utf8))
-        #expect(rules.ignores("secret", isFolder: false))
+    @Test func `the deepest matching file decides, except against the folder around a share`() {
+        let (top, deep) = (
+            IgnoreRules(Array("*.o\n/a/x".utf8)), IgnoreRules(Array("!k.o\n/y".utf8))
+        )
+        let ignored = [FolderRules.Layer.Kind.top, .outer].map { kind in
+            let rules = FolderRules([.init(kind, top)]).below("a/".utf8).adding(deep)
+            return ["b.o", "k.o", "x", "y", "b/x", "b/y"].filter {
+                rules.ignores(Array($0.utf8), isFolder: false)
+            }
+        }
+        #expect(ignored == [["b.o", "x", "y"], ["b.o", "k.o", "x", "y"]])
     }
 
     @Test(arguments: [

@@ -33,7 +33,7 @@ package struct PathFilter: Sendable {
                     throw .starsInName
                 }
             }
-            if self.pattern == IgnoreRules([]) || text.containsByte("\n") { throw .malformed }
+            if self.pattern.isEmpty || text.containsByte("\n") { throw .malformed }
         }
 
         fileprivate func matches(_ item: Item) -> Bool {
@@ -80,7 +80,8 @@ package struct PathFilter: Sendable {
     /// - Parameter patterns: The content of the source folder's ignore file.
     package func ignoring(for remote: RemotePath, patterns: [UInt8] = []) -> PathFilter {
         var filter = self
-        filter.ignored = remote.home == .bucket ? Self.ownNames : SyncRules(patterns: patterns)
+        let rules = SyncRules(patterns: IgnoreRules.text(of: patterns).utf8)
+        filter.ignored = remote.home == .bucket ? Self.ownNames : rules
         return filter
     }
 

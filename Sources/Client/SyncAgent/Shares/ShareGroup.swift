@@ -49,6 +49,11 @@ final class ShareGroup: Sendable {
     /// It discards its inbox's contents, so the kind of event doesn't matter.
     func wakeSupervisor() { self.inbox.post { $0.events = [.overflow] } }
 
+    /// Makes each agent begin a round, in which it looks at the top ignore file.
+    func wakeAgents() {
+        for member in self.members.withLock({ $0 }) { member.ask(asOf: Instant(nanoseconds: 0)) }
+    }
+
     func add(_ inbox: AgentInbox) { self.members.withLock { $0.append(Member(inbox: inbox)) } }
 
     func remove(_ inbox: AgentInbox) {

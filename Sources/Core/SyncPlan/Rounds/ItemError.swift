@@ -62,16 +62,24 @@ import Primitives
             + "list it in .holdfastignore again to keep it private")
     public static let newlyIgnored = ItemError(
         code: "newly-ignored",
-        message: ".holdfastignore was changed elsewhere, so your edits stay on this device")
-    public static let hiddenByMove = ItemError(
-        code: Self.newlyIgnored.code,
-        message: "its folder was moved elsewhere, and now matches .holdfastignore, so your edits "
+        message: ".holdfastignore was changed elsewhere, or its folder was moved, so your edits "
             + "stay on this device")
+    public static let rulesBeingSaved = Self.unreadRules("is being saved or deleted")
     public static let awaitsTrash = ItemError(
         code: "waiting", message: "it is waiting for space in the local trash")
     public static let localTrashFull = ItemError(
         code: "local-trash-full",
         message: "the server no longer has this content, and the local trash is full")
+
+    /// Says why an ignore file can't be read whole.
+    public static func unreadRules(_ cause: String) -> ItemError {
+        ItemError(code: "unreadable-rules", message: "\(SyncRules.ignoreFile) \(cause)")
+    }
+
+    /// Turns `unreadRules` into the error of the new items below the file, which is in `folder`.
+    public func about(_ folder: String) -> ItemError {
+        ItemError(code: self.code, message: "new items wait, because \(folder)\(self.message)")
+    }
 
     /// Describes a content that differs although its size and modification time don't.
     public static func hiddenChange(isCorrupt: Bool) -> ItemError {

@@ -7,7 +7,8 @@ public enum Observation {
     /// A clone uses the agent's writer number too, so the agent has drawn a new one.
     case cloned(writer: UInt64, tag: String)
     case digestMatched(at: Timestamp)
-    case rulesChanged(SyncRules)
+    case rulesChanged(IgnoreRules, in: EntryID)
+    case outerRulesChanged(FolderRules.Layer)
 
     /// A scan has matched an item with an entry, or with none if it is new.
     case found(LocalItem, at: Place, as: SyncEntry?)

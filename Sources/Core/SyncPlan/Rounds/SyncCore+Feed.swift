@@ -5,9 +5,6 @@ extension SyncCore {
     private static let maxFlushedEntries = 4_096
 
     private var isOwnDrive: Bool { self.trees.position.drive == self.trees.position.user }
-    private var remoteRules: SyncEntry? {
-        self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote)
-    }
 
     /// Records what an earlier run did to the folder after its last commit.
     ///
@@ -54,13 +51,9 @@ extension SyncCore {
         self.serverTime = (feed.serverTime, self.now)
         self.author = (feed.position.user, feed.device, feed.serverTime)
         self.trees.setExcludedPaths(feed.excludedPaths)
-        let oldRules = self.remoteRules?.remoteStamp
         let deleted = self.remoteDeletions
         let isTree = self.trees.apply(feed.update)
         self.noteRemoteDeletions(besides: deleted)
-        if !old.cursor.isEmpty {
-            self.distrustRestoredRules(after: oldRules, accepted: old.acceptedRules)
-        }
         let totals = self.trees.totals
         guard isTree, (totals.files, totals.folders, totals.bytes) == feed.totals else {
             return effects.append(.startOver(reason: "the totals differ"))
@@ -78,15 +71,33 @@ extension SyncCore {
         effects += [.saveExclusions(old: feed.excludedPaths, new: paths), .mark(.subtree(.root))]
     }
 
-    /// Treats a new version of the ignore file as another user's if one may have restored it, which
-    /// keeps its author and its modification time.
-    private func distrustRestoredRules(after old: RemoteStamp?, accepted: SyncRules?) {
-        guard let entry = self.remoteRules, let new = entry.remoteStamp,
-            new.version != old?.version,
-            !self.isOwnDrive || new.modified <= old?.modified ?? .min
-        else { return }
-        let isKnown = [entry.local, entry.synced].contains { $0?.content == entry.remote?.content }
-        self.trees.position.acceptedRules = accepted ?? (isKnown ? nil : self.trees.rules)
+    /// Lets each of the server's ignore files come first in its folder, so that nothing that it
+    /// ignores is transferred. A large one would hold up everything else.
+    func putIgnoreFilesFirst(in plan: inout Plan) {
+        let trees = self.trees
+        var files: [EntryID: EntryID] = [:]
+        for id in trees.openIDs {
+            guard let entry = trees[id], let node = entry.remote,
+                node.place.name.utf8.elementsEqual(SyncRules.ignoreFile.utf8),
+                node.content != entry.synced?.content, self.holds.problem(of: id) == nil,
+                node.content?.sizeBytes ?? 0 <= JobLane.maxSmallFileBytes
+            else { continue }
+            files[id] = node.place.parent
+        }
+        guard !files.isEmpty else { return }
+        let planned = Set(plan.steps.map(\.id))
+        files = files.filter { id, _ in
+            planned.contains(id) || self.schedule.busy.contains(id)
+                || self.holds.contains(id, at: self.now)
+        }
+        let folders = Set(files.values)
+        func waits(_ step: Step) -> Bool {
+            [Side.local, .remote].contains { side in
+                trees.ancestry(of: step.id, on: side).dropFirst().contains(where: folders.contains)
+            }
+        }
+        plan.steps.removeAll { files[$0.id] == nil && waits($0) }
+        if plan.atomic.contains(where: waits) { plan.atomic = [] }
     }
 
     /// Removes what the server has of a revoked share.

@@ -14,7 +14,8 @@ extension SyncCore {
             trees.position.writer = writer
             trees.position.cloneTag = tag
         case .digestMatched(let time): trees.position.digestChecked = time
-        case .rulesChanged(let rules): trees.setRules(rules)
+        case .rulesChanged(let rules, let folder): trees.setIgnoreFile(rules, in: folder)
+        case .outerRulesChanged(let layer): trees.setOuterRules(layer)
         case .found(let item, let place, let known):
             if let entry = known ?? trees[trees.create(isFolder: item.content == nil)] {
                 self.update(entry, at: place, item)

@@ -89,7 +89,6 @@ extension SyncCore {
         if let change = intent.sent, let stamp { self.trees.didSend(id, change, stamp: stamp) }
         if intent.operation == .delete(.remote) { self.trees.didDeleteRemote(id) }
         guard intent.operation == .upload else { return }
-        if intent.path == SyncRules.ignoreFile { self.trees.position.acceptedRules = nil }
         self.progress.didTransfer(intent.sizeBytes)
     }
 

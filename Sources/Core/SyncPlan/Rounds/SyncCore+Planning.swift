@@ -108,17 +108,7 @@ extension SyncCore {
     mutating func plan() {
         let start = self.now
         var plan = self.planner(at: start).plan()
-        // The server's ignore file comes first, so that nothing that it ignores is transferred.
-        // A large one would hold up everything else.
-        if let rules = self.trees.entry(at: Place(.root, SyncRules.ignoreFile), on: .remote),
-            rules.remote?.content?.sizeBytes ?? 0 <= JobLane.maxSmallFileBytes,
-            rules.remote?.content != rules.synced?.content, self.holds.problem(of: rules.id) == nil,
-            self.schedule.busy.contains(rules.id) || self.holds.contains(rules.id, at: start)
-                || plan.steps.contains(where: { $0.id == rules.id })
-        {
-            plan.steps.removeAll { $0.id != rules.id }
-            plan.atomic = []
-        }
+        self.putIgnoreFilesFirst(in: &plan)
         self.postponeDeletions(in: &plan)
         self.schedule.queues = [:]
         for step in plan.atomic { self.schedule.queues[.atomic, default: Fifo()].append(step) }

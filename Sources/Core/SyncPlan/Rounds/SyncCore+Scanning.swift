@@ -111,10 +111,6 @@ extension SyncCore {
     /// Does what is due between the scan and the plan.
     mutating func maintain(into effects: inout [SyncEffect]) {
         let requests = self.round.requests
-        let isListed = self.folder.skipped.values.joined().contains { $1.error == .newlyIgnored }
-        if isListed, self.trees.position.acceptedRules == nil {
-            effects.append(.dismiss(.newlyIgnored))
-        }
         if requests.verifies || self.now >= self.nextExpiry {
             self.nextExpiry = self.now + Self.scanInterval
             // A share may have ended, or an upgrade been confirmed.

@@ -42,8 +42,6 @@ public enum SyncEffect {
 
     /// Lets formerly ignored files at or below a path be uploaded.
     case allowUpload(path: String)
-    /// Stops listing the skipped names that have this error.
-    case dismiss(ItemError)
     case acceptHidden
     case pruneFormerRules
     case waiveTrashLimit(for: [EntryID])

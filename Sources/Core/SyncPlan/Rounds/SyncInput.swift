@@ -114,7 +114,7 @@ public enum SyncInput {
 @Memberwise public struct ScanResult {
     /// How long the scan took, if it covered the whole folder.
     public var fullDuration: Duration?
-    /// Whether the rules are those of the ignore file, which isn't read during a save.
+    /// Whether every ignore file could be read whole.
     public var hasRules = true
     /// Whether the folder in which a revocation leaves unsent edits is still there.
     public var hasUnsynced = false

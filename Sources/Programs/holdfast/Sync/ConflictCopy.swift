@@ -1,3 +1,4 @@
+import FileClient
 import IORuntime
 import Primitives
 import SyncAgent
@@ -91,9 +92,15 @@ struct ConflictCopy: Sendable {
     private func isOriginalIgnored(
         in folder: SyncedFolder, _ files: any FileSystem
     ) throws(FileError) -> Bool {
-        let ignoreFile = "\(folder.path)/\(SyncRules.ignoreFile)"
-        let patterns = try files.kind(ignoreFile) == .file ? files.contents(of: ignoreFile) : []
-        return SyncRules(patterns: patterns).ignores(
-            folder.relativePath(self.original), isFolder: false)
+        let names = folder.relativePath(self.original).splitBytes(separator: "/")
+        var (rules, path) = (FolderRules([]), folder.path)
+        for (index, name) in names.enumerated() {
+            let file = "\(path)/\(SyncRules.ignoreFile)"
+            let bytes = try files.kind(file) == .file ? files.contents(of: file) : []
+            rules = rules.adding(IgnoreRules(IgnoreRules.text(of: bytes).utf8))
+            if rules.ignores(Array(name.utf8), isFolder: index < names.count - 1) { return true }
+            (rules, path) = (rules.below("\(name)/".utf8), "\(path)/\(name)")
+        }
+        return false
     }
 }

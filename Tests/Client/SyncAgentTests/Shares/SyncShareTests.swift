@@ -188,7 +188,8 @@ struct SyncShareTests {
             let id = try #require(old.document?["id"]?.text)
             let version = try #require(old.document?["version_id"]?.text)
             try story.write(local + ".holdfastignore", "*.obj")
-            #expect(await story.sync() == [])
+            #expect(await story.sync() == ["\(local)x.doc: no-longer-ignored"])
+            #expect(await story.sync(uploads: local + "x.doc") == [])
             for _ in 0..<2 {
                 try await story.send("POST", "files/\(id)/versions/\(version)/restore", as: user)
                 await story.sync()
