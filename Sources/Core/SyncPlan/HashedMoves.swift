@@ -65,7 +65,7 @@ struct HashedMoves {
     }
 
     /// The missing files that have moved, or may have.
-    var sources: Set<EntryID> { self.undecided.union(self.moves.compactMap(\.owner?.id)) }
+    fileprivate var sources: Set<EntryID> { self.undecided.union(self.moves.compactMap(\.owner?.id)) }
 
     /// The files whose deletion or upload must wait, because they may be one half of a move.
     var undecided: Set<EntryID> {
@@ -95,5 +95,12 @@ struct HashedMoves {
                 }
             }
         }
+    }
+}
+
+extension SyncTrees {
+    /// Returns the missing files whose deletion must not be approved yet; see `HashedMoves`.
+    @_spi(Testing) public func possiblyMovedFiles(busy: Set<EntryID>, isStuck: (EntryID) -> Bool) -> Set<EntryID> {
+        HashedMoves(in: self, busy: busy, isStuck: isStuck).sources
     }
 }

@@ -14,6 +14,7 @@ struct SyncDeletionTests {
             for path in ["trip", "shared"] { try story.tree.createFolder(Array(path.utf8)) }
             for number in 0..<44 { try story.write("trip/\(number)", "\(number)") }
             await story.sync()
+            _ = try await story.addEditor(of: "shared")
             for number in 0..<16 { try story.remove("trip/\(number)") }
             await story.sync()
             #expect(await story.remoteText("trip/0") != "0")
@@ -77,6 +78,7 @@ struct SyncDeletionTests {
     @Test func `a confirmation of deletions lets through no move that wasn't listed`() throws {
         try SyncStory.run { story in
             for path in ["trip/passport", "shared/a"] { try await story.put(path, "text") }
+            _ = try await story.addEditor(of: "shared")
             story.options.excludedPaths = ["trip/passport"]
             await story.sync()
             try story.rename("trip", to: "shared/trip")
@@ -90,6 +92,7 @@ struct SyncDeletionTests {
                 try await story.put(path, "text")
             }
             await story.sync()
+            _ = try await story.addEditor(of: "shared")
             try story.tree.createFolder(Array("docs".utf8))
             try story.rename("trip/passport", to: "docs/passport")
             try story.rename("trip", to: "shared/trip")
@@ -103,6 +106,7 @@ struct SyncDeletionTests {
         try SyncStory.run { story in
             for path in ["trip/plan", "shared/a"] { try await story.put(path, "text") }
             await story.sync()
+            _ = try await story.addEditor(of: "shared")
             try await story.put("trip/passport", "text")
             story.laptop.disk.capacityBytes = story.laptop.disk.usedBytes + (3 << 20)
             try story.rename("trip", to: "shared/trip")
@@ -110,7 +114,7 @@ struct SyncDeletionTests {
         }
     }
 
-    @Test func `selective sync removes nothing from a folder that is staged`() throws {
+    @Test func `selective sync removes nothing from a folder that is moved and edited`() throws {
         try SyncStory.run { story in
             for path in ["top/a/trip/plan", "top/b/x"] { try await story.put(path, "old") }
             story.options.excludedPaths = ["top", "top/a/.", "top/a/trip/videos", "top/b/."]
@@ -128,6 +132,7 @@ struct SyncDeletionTests {
             for path in ["trip/scans/passport", "trip/plan", "shared/a"] {
                 try await story.put(path, "text")
             }
+            _ = try await story.addEditor(of: "shared")
             story.options.excludedPaths = ["trip/scans"]
             await story.sync()
             try story.rename("trip", to: "shared/trip")

@@ -196,20 +196,31 @@ struct SyncDiskTests {
         }
     }
 
-    @Test(arguments: ["verify", "rename", "move", "chmod"])
-    func `a corrupted file replaces nothing, and the user is told`(cause: String) throws {
+    @Test func `a verification keeps a corrupted file from replacing anything`() throws {
         try SyncStory.run { story in
-            for path in ["file", "folder/other"] { try await story.put(path, "good") }
+            try await story.put("file", "good")
             await story.sync()
             story.laptop.disk.flipBits(1, in: "/synced/file", at: 0)
-            let path = ["rename": "new", "move": "folder/file"][cause] ?? "file"
-            if path != "file" { try story.rename("file", to: path) }
-            if cause == "chmod" { try story.tree.setExecutable(Array(path.utf8), true) }
-            let notices = await story.sync(comparesContents: cause == "verify")
-            #expect(notices == ["\(path): hidden-change"])
-            #expect(await story.remoteText(cause == "rename" ? "new" : "file") == "good")
-            let paths = try story.listing("") + story.listing("folder").map { "folder/\($0)" }
-            #expect(paths.compactMap { try? story.read($0) }.sorted() == ["food", "good", "good"])
+            #expect(await story.sync(comparesContents: true) == ["file: hidden-change"])
+            #expect(await story.remoteText("file") == "good")
+            #expect(try story.listing("").dropFirst().map(story.read).sorted() == ["food", "good"])
+        }
+    }
+
+    @Test(arguments: ["new", "club/file"])
+    func `a tagger's edit is one although it keeps the time and renames the file`(path: String) throws {
+        try SyncStory.run { story in
+            for path in ["file", "club/other"] { try await story.put(path, "old") }
+            _ = try await story.addEditor(of: "club")
+            await story.sync()
+            let id = try await story.file("file")
+            let time = try #require(try story.tree.status(Array("file".utf8))).modifiedNanoseconds
+            try story.write("file", "new")
+            try story.tree.setModified(Array("file".utf8), nanoseconds: time)
+            try story.rename("file", to: path)
+            for _ in 0..<2 { #expect(await story.sync() == ["\(path): hidden-edit"]) }
+            #expect(await story.remoteText(path) == "new")
+            #expect(try await story.file(path) == id)
         }
     }
 

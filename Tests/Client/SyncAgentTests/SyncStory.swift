@@ -25,7 +25,7 @@ final class SyncStory: @unchecked Sendable {
     /// Who is signed in on the laptop, if it isn't Ada.
     var user: APIClient?
     /// The questions that the last pass has shown.
-    private(set) var questions: [SyncStatus.Question] = []
+    var questions: [SyncStatus.Question] = []
 
     static func run(
         allowsSlowUploads: Bool = false,

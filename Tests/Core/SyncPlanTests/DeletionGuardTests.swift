@@ -27,6 +27,7 @@ struct DeletionGuardTests {
 
     @Test(arguments: [(600, true), (601, false)])
     mutating func `deletions add up for ten minutes`(seconds: Int, isHeld: Bool) {
+        self.deletions.count(9_000, before: EntryID(rawValue: 9_002), at: Timestamp(milliseconds: 0))
         let results = [self.isHeld(1_000), self.isHeld(1, at: seconds)]
         #expect(results == [false, isHeld])
     }
@@ -42,6 +43,18 @@ struct DeletionGuardTests {
             deleted += 1
         }
         #expect(deleted == gone)
+    }
+
+    /// Each switch of a git branch brings the same files back, and a scanner's pages pass through.
+    @Test(arguments: [(350, 400, 6), (1, 5, 30)])
+    mutating func `files that come and go don't add up`(items: Int, others: Int, times: Int) {
+        for round in 0..<times {
+            self.deletions.count(
+                others + items, before: EntryID(rawValue: self.nextID + UInt64(items)),
+                at: Timestamp(milliseconds: 0) + .seconds(10 * round))
+            let isHeld = self.isHeld(items, of: others + items, at: 10 * round + 5)
+            #expect(!isHeld)
+        }
     }
 
     @Test mutating func `a hold takes in the rest of the action, but no later deletion`() {

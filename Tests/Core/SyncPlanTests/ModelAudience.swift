@@ -1,49 +1,45 @@
 @_spi(Testing) import SyncPlan
 
-/// Checks that the server has a content below a folder only if a device's disk has had it there.
+/// Checks that a share's readers get a content only if the user of one device has put it there.
 struct ModelAudience {
-    /// For each content, the inodes of the folders that have had it, at any depth.
+    /// For each content, the inodes of the folders that the user has had it in, at any depth.
     private var shown: [Int: Set<UInt64>] = [:]
-    /// For each folder on the server, the inodes that it has had on the disk.
-    private var inodes: [UInt64: Set<UInt64>] = [:]
+    /// For each reader, the inodes that the folders which name them have had on the disk.
+    private var inodes: [String: Set<UInt64>] = [:]
+    /// The contents that the user has let move along, or that somebody else has written.
+    var excused: Set<Int> = []
 
     /// Begins with a device that is in sync.
     init(_ device: ModelDevice, _ server: ModelTree) {
-        self.noteContents(of: device.disk)
+        self.noteContents(of: device.disk, since: ModelTree())
         self.noteFolders(of: device, on: server)
     }
 
-    mutating func noteContents(of disk: ModelTree) {
+    /// Notes what the user's edit has written or moved. What the agent has moved doesn't count.
+    mutating func noteContents(of disk: ModelTree, since old: ModelTree) {
         for (inode, item) in disk.items {
-            if let value = item.value {
-                self.shown[value, default: []].formUnion(disk.above(inode))
-            }
+            guard let value = item.value else { continue }
+            let before = old.items[inode]?.value == value ? old.above(inode) : []
+            self.shown[value, default: []].formUnion(Set(disk.above(inode)).subtracting(before))
         }
     }
 
     mutating func noteFolders(of device: ModelDevice, on server: ModelTree) {
-        for (number, item) in server.items where item.isFolder {
+        for (number, item) in server.items {
             guard let inode = device.trees.entry(withNumber: number)?.localStamp?.inode else {
                 continue
             }
-            self.inodes[number, default: []].insert(inode)
+            for reader in item.readers { self.inodes[reader, default: []].insert(inode) }
         }
     }
 
     func check(_ server: ModelTree) throws {
         for (number, item) in server.items {
-            guard let value = item.value else { continue }
-            for folder in server.above(number)
-            where self.inodes[folder]?.isDisjoint(with: self.shown[value] ?? []) != false {
-                throw Violation("\(server.path(of: folder)) has \(value), which was never there")
+            guard let value = item.value, !self.excused.contains(value) else { continue }
+            for reader in server.readers(of: number)
+            where self.inodes[reader]?.isDisjoint(with: self.shown[value] ?? []) != false {
+                throw Violation("a reader gets what the user never put there: \(reader), \(value)")
             }
         }
-    }
-}
-
-extension ModelTree {
-    /// Returns the folders above an item, except the root.
-    fileprivate func above(_ number: UInt64) -> [UInt64] {
-        Array(sequence(first: number) { self.items[$0]?.parent }.dropFirst().dropLast())
     }
 }

@@ -13,6 +13,11 @@ final class ModelDevice {
     let name: String
     var disk = ModelTree()
     var isWritable = true
+    var editable: Set<EntryID> = []
+    /// Without them, a scan knows items only by their names.
+    var hasBirthTimes = true
+    /// The questions of the last plan.
+    var questions: [Question] = []
     /// The items for which the server sends placeholders.
     var withheld: Set<UInt64> = []
     private(set) var hasScanned = false
@@ -58,8 +63,11 @@ final class ModelDevice {
         for inode in inodes {
             guard let item = self.disk.items[inode], let parent = ids[item.parent] else { continue }
             let (place, stamp) = (Place(parent, item.name), self.stamp(inode))
-            var entry = self.trees.entry(withInode: inode)
-            if entry == nil, let old = self.trees.entry(at: place, on: .local),
+            var entry = self.hasBirthTimes ? self.trees.entry(withInode: inode) : nil
+            if !self.hasBirthTimes {
+                entry = self.entry(named: place, isFolder: item.isFolder)
+                if found[entry?.id ?? .root] != nil { entry = nil }
+            } else if entry == nil, let old = self.trees.entry(at: place, on: .local),
                 !old.isFolder, !item.isFolder, !inodes.contains(old.localStamp?.inode ?? 0)
             {
                 entry = old
@@ -82,6 +90,23 @@ final class ModelDevice {
             else { continue }
             self.trees.update(id) { ($0.local, $0.localStamp) = (node, stamp) }
         }
+    }
+
+    /// Returns the entry that had a place, or that the agent may have moved there before a crash.
+    private func entry(named place: Place, isFolder: Bool) -> SyncEntry? {
+        if let entry = self.trees.entry(at: place, on: .local), entry.isFolder == isFolder {
+            return entry
+        }
+        let due = self.trees.entry(at: place, on: .remote)
+        let aside = Planner.entry(movedAsideAs: place.name).flatMap { self.trees[$0] }
+        guard let entry = due ?? aside, entry.isFolder == isFolder, entry.localStamp != nil else {
+            return nil
+        }
+        guard let path = self.trees.path(of: entry.id, on: .local) else {
+            return entry.synced?.place == place ? entry : nil
+        }
+        let isGone = !self.disk.items.keys.contains { self.disk.path(of: $0) == path }
+        return isGone && entry.isMoved(on: .remote) ? entry : nil
     }
 
     func stamp(_ inode: UInt64) -> LocalStamp {

@@ -8,6 +8,8 @@ struct ModelStep {
     /// The entry's folders, and the target of a move or copy.
     private var folders: [EntryID: SyncEntry] = [:]
     private let conflictName: (Int) -> String
+    /// The deepest folder above a move's target that the server has, and the path from there.
+    private var route: (folder: EntryID, path: [String]) = (.root, [])
 
     init(_ step: Step, on device: ModelDevice, now: Timestamp) throws {
         guard let entry = device.trees[step.id] else { throw Violation("\(step) has no entry") }
@@ -20,6 +22,17 @@ struct ModelStep {
         for place in [entry.local?.place, entry.remote?.place, self.target].compactMap(\.self) {
             self.folders[place.parent] = device.trees[place.parent]
         }
+        for case .keepsReaders(let item, let folder) in step.conditions {
+            for id in [item, folder] { self.folders[id] = device.trees[id] }
+        }
+        guard let target else { return }
+        self.route = (target.parent, [target.name])
+        while let folder = device.trees[self.route.folder], folder.remote == nil,
+            let place = folder.local?.place
+        {
+            self.route = (place.parent, [place.name] + self.route.path)
+        }
+        self.folders[self.route.folder] = device.trees[self.route.folder]
     }
 
     var target: Place? {
@@ -158,7 +171,53 @@ struct ModelStep {
         return inode
     }
 
+    /// Applies an atomic batch, and returns the new tree, unless one of its steps is impossible.
+    static func rearranging(_ server: ModelTree, by steps: [ModelStep]) -> ModelTree? {
+        var (moves, deletions) = ([(UInt64, UInt64, [String])](), [UInt64]())
+        for step in steps {
+            guard let number = step.unchanged(on: .remote, in: server) else { return nil }
+            if let folder = step.number(of: step.route.folder, on: .remote), step.target != nil {
+                moves.append((number, folder, step.route.path))
+            } else {
+                guard step.hasSameChange(in: server) else { return nil }
+                deletions.append(number)
+            }
+        }
+        var result = server
+        return result.rearrange(moves, deleting: deletions) ? result : nil
+    }
+
     // MARK: Conditions
+
+    private func hasSameChange(in server: ModelTree) -> Bool {
+        let item = server.items[self.entry.remoteStamp?.number ?? 0]
+        return item.map { ChangeNumber(rawValue: UInt128($0.change)) } == self.entry.remoteStamp?.change
+    }
+
+    /// Returns the code with which the server refuses to go from `old` to `new` by this step.
+    func refusal(from old: ModelTree, to new: ModelTree, isServerOld: Bool) -> String? {
+        let number = self.entry.remoteStamp?.number ?? 0
+        var (before, after) = (old.readers(of: number), new.readers(of: number))
+        for condition in self.step.conditions {
+            if isServerOld, condition != .unchanged { return "unsupported" }
+            switch condition {
+            case .unchanged: if !self.hasSameChange(in: old) { return "changed" }
+            case .unshared: if old.items[number]?.readers != [] { return "shared" }
+            case .sameReaders: if before != after { return Self.code(before, after) }
+            case .noNewReaders: if !after.isSubset(of: before) { return Self.code(before, after) }
+            case .keepsReaders(let item, let folder):
+                before = old.readers(of: self.number(of: item, on: .remote) ?? 0)
+                after = old.readers(in: self.number(of: folder, on: .remote) ?? 0)
+                if !before.isSubset(of: after) { return Self.code(before, after) }
+            }
+        }
+        return nil
+    }
+
+    private static func code(_ before: Set<String>, _ after: Set<String>) -> String {
+        after.isSubset(of: before)
+            ? "readers-lost" : before.isSubset(of: after) ? "readers-added" : "readers-added-and-lost"
+    }
 
     private func number(of id: EntryID, on side: Side) -> UInt64? {
         guard id != .root else { return ModelTree.root }

@@ -3,7 +3,7 @@ import SyncPlan
 
 /// A device's disk or the server's drive. Names that differ only in case collide.
 ///
-/// A file's content is a number. Negative numbers are symbolic links.
+/// A file's content is a number. Negative numbers are symbolic links, and zero is empty.
 struct ModelTree {
     struct Item: Equatable {
         var parent: UInt64
@@ -17,6 +17,8 @@ struct ModelTree {
         var change: UInt64 = 0
         /// Whether the server reports the hash, which it doesn't for some uploads.
         var isHashed = true
+        /// The recipients and links that the item names.
+        var readers: Set<String> = []
 
         var attributes: NodeAttributes {
             get {
@@ -61,6 +63,20 @@ struct ModelTree {
 
     func find(_ name: String, in folder: UInt64) -> UInt64? {
         self.items.first { $1.parent == folder && $1.name.lowercased() == name.lowercased() }?.key
+    }
+
+    /// Returns the folders above an item, except the root.
+    func above(_ number: UInt64) -> [UInt64] {
+        Array(sequence(first: number) { self.items[$0]?.parent }.dropFirst().dropLast())
+    }
+
+    /// Returns who can read what is in a folder.
+    func readers(in folder: UInt64) -> Set<String> {
+        Set(([folder] + self.above(folder)).flatMap { self.items[$0]?.readers ?? [] })
+    }
+
+    func readers(of number: UInt64) -> Set<String> {
+        self.readers(in: self.items[number]?.parent ?? Self.root)
     }
 
     func path(of number: UInt64) -> String {
@@ -116,6 +132,30 @@ struct ModelTree {
         for number in numbers { self.items[number] = nil }
     }
 
+    /// Applies moves and deletions at once. A move creates the folders on its path.
+    mutating func rearrange(
+        _ moves: [(number: UInt64, folder: UInt64, path: [String])], deleting deletions: [UInt64]
+    ) -> Bool {
+        for move in moves { self.update(move.number) { $0.parent = 0 } }
+        for number in deletions where self.items[number] != nil { self.delete(number) }
+        var created: Set<UInt64> = []
+        for move in moves {
+            var folder = move.folder
+            for name in move.path.dropLast() {
+                let known = self.find(name, in: folder).flatMap { created.contains($0) ? $0 : nil }
+                guard let next = known ?? self.create(Item(parent: folder, name: name)) else {
+                    return false
+                }
+                created.insert(next)
+                folder = next
+            }
+            guard let name = move.path.last, self.move(move.number, to: folder, name) else {
+                return false
+            }
+        }
+        return true
+    }
+
     /// Restores what was deleted last, if its place is free.
     mutating func restore() {
         guard let subtree = self.trash.popLast(), let top = subtree.first?.item,
@@ -147,7 +187,8 @@ extension ModelTree {
     /// Runs commands that are separated by semicolons, and skips those that are impossible.
     ///
     /// They are `write PATH VALUE`, `mkdir PATH`, `rm PATH`, `mv PATH PATH`, `chmod PATH`, which
-    /// flips the executable bit, `hide PATH`, which flips owner-only, `touch PATH` and `restore`.
+    /// flips the executable bit, `hide PATH`, which flips owner-only, `touch PATH`,
+    /// `share PATH READER` and `restore`.
     mutating func run(_ script: String, at now: Timestamp, isHashed: Bool = true) {
         for command in script.split(separator: ";") {
             let words = command.split(separator: " ").map(String.init)
@@ -172,6 +213,7 @@ extension ModelTree {
                     ($0.modified, $0.isHashed) = (now, isHashed)
                     if value < 0 { ($0.isExecutable, $0.isOwnerOnly) = (false, false) }
                 }
+            case ("share", let number?): self.update(number) { $0.readers.insert(words[2]) }
             case ("rm", let number?): self.delete(number)
             case ("mv", let number?):
                 if let (parent, name) = self.place(words[2]) {
@@ -225,6 +267,8 @@ extension ModelTree {
             "rm \(item); write \(item) \(value)", "mv \(item) swap; rm \(other); mv swap \(other)",
             "mv \(item) swap; mkdir \(item); mv swap \(item)/\(name)", "restore",
             "hide \(file)", "touch \(file)",
+            "write \(file) \(value); mv \(folder) \(parent)/\(name)",
+            "mv \(file) \(new); write \(new) \(value)",
         ].randomElement(using: &random) ?? ""
     }
 }
@@ -234,7 +278,7 @@ extension Content {
     init(_ value: Int, isHashed: Bool = true) {
         self.init(
             hash: isHashed ? Array("\(value)".utf8) : nil,
-            sizeBytes: 1_023 + UInt64(value.magnitude % 2), isLink: value < 0)
+            sizeBytes: value == 0 ? 0 : 1_023 + UInt64(value.magnitude % 2), isLink: value < 0)
     }
 
     var value: Int? { self.hash.flatMap { Int(String(decoding: $0, as: UTF8.self)) } }

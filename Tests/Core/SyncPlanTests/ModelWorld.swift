@@ -21,9 +21,14 @@ final class ModelWorld {
     var interference: () -> Void = {}
     /// If set, it checks each step on the server. That is exact only if one device writes.
     var audience: ModelAudience?
+    /// Whether the server knows no conditions on readers and no atomic batches.
+    var isServerOld = false
+    /// Whether users confirm each question at once.
+    var confirmsAll = true
     private var now = Timestamp(milliseconds: 0)
     private var trace: [String]
     private var nextValue = 100
+    private var hasHadShares = false
 
     init(seed: Int, devices: Int = 2) throws {
         self.trace = ["seed \(seed)"]
@@ -50,10 +55,11 @@ final class ModelWorld {
     func edit(_ device: ModelDevice?, _ script: String) {
         self.trace.append("\(device?.name ?? "server")$ \(script)")
         self.now = self.now + .seconds(60)
-        let before = (device?.disk ?? self.server).items
+        let old = device?.disk ?? self.server
+        let before = old.items
         if let device {
             device.disk.run(script, at: self.now)
-            self.audience?.noteContents(of: device.disk)
+            self.audience?.noteContents(of: device.disk, since: old)
         } else {
             self.server.run(script, at: self.now, isHashed: self.chance(70) || self.hashesAll)
         }
@@ -62,6 +68,7 @@ final class ModelWorld {
             before.compactMap { after[$0]?.value == $1.value ? nil : $1.value })
         guard script != "restore" else { return }
         let written = after.compactMap { before[$0]?.value == $1.value ? nil : $1.value }
+        if device == nil { self.audience?.excused.formUnion(written) }
         self.mustSurvive.formUnion(written.filter { $0.magnitude >= 100 })
     }
 
@@ -81,26 +88,33 @@ final class ModelWorld {
         device.exclude(paths)
     }
 
+    /// Answers the questions that a device has. A confirmation excuses only their items.
+    func answer(_ answer: Question.Answer, on device: ModelDevice) {
+        for question in exchange(&device.questions, with: []) {
+            self.trace.append("\(device.name) answers \(question.kind) \(question.items): \(answer)")
+            device.trees.answerMove(question, answer)
+            let numbers = question.items.compactMap { device.trees[$0]?.remoteStamp?.number }
+            if answer == .confirm, question.kind == .move {
+                let all = numbers.flatMap { [$0] + self.server.below($0) }
+                self.audience?.excused.formUnion(all.compactMap { self.server.items[$0]?.value })
+            } else if answer == .restore, let inode = device.trees[question.subject]?.localStamp?.inode {
+                // The user takes the item back, with whatever they have put in it since.
+                let all = [inode] + device.disk.below(inode)
+                self.audience?.excused.formUnion(all.compactMap { device.disk.items[$0]?.value })
+            }
+        }
+    }
+
     // MARK: Agents
 
     /// Syncs without faults until no device has anything left to do.
     func settle(_ devices: [ModelDevice]? = nil) throws {
-        self.hasFaults = false
+        (self.hasFaults, self.confirmsAll) = (false, true)
         for _ in 0..<Self.maxTurns {
             let order = (devices ?? self.devices).shuffled(using: &self.random)
-            if try order.map({ try self.turn($0) }).allSatisfy({ $0.steps.isEmpty }) { return }
+            if try order.map({ try self.turn($0) }).allSatisfy(\.isIdle) { return }
         }
         throw Violation("syncing doesn't terminate")
-    }
-
-    /// Lets the agents' daily review pass, if a temporary name has stayed on the server.
-    func outlastTemporaryNames() throws {
-        guard self.server.items.values.contains(where: { Planner.isTemporary(name: $0.name) })
-        else { return }
-        self.trace.append("a day passes")
-        self.now = self.now + .seconds(24 * 3_600)
-        for device in self.devices { device.trees.reviewTemporaryNames(olderThan: self.now) }
-        try self.settle()
     }
 
     /// Lets a device look at both sides, plan, and run the steps in a random order.
@@ -121,8 +135,9 @@ final class ModelWorld {
         try device.follow(self.server, isComplete: self.fault(5))
         let isFresh = !self.fault(15) && hasScannedAll
         if isFresh { device.scan() }
+        let moved = device.hasBirthTimes ? [] : trees.possiblyMovedFiles(busy: busy.union(device.responses.map(\.id))) { _ in false }
         for id in trees.openIDs where trees[id]?.awaitsApproval == true && !self.fault(20) {
-            trees.approveDeletion(id)
+            if !moved.contains(id) { trees.approveDeletion(id) }
         }
         let held = Set(trees.openIDs.filter { self.fault(10) || isHeld($0) })
         let planner = Planner(
@@ -130,10 +145,16 @@ final class ModelWorld {
             Planner.Context(
                 isWritable: device.isWritable, now: self.now, user: device.name,
                 busy: busy.union(device.responses.map(\.id)), isHeld: held.contains,
-                hasScannedAll: hasScannedAll, isConfirmed: { _ in true }))
+                hasScannedAll: hasScannedAll, editable: device.editable, trustsInodes: device.hasBirthTimes))
         let plan = planner.plan()
+        trees.ask(plan.questions)
+        device.questions = plan.questions
+        try self.checkNeed(of: plan.questions)
         self.audience?.noteFolders(of: device, on: self.server)
-        guard plan.steps.allSatisfy(planner.isCurrent) else { throw Violation("a step is stale") }
+        guard plan.steps.allSatisfy({ planner.isCurrent($0) || $0.isAside }) else {
+            throw Violation("a step is stale")
+        }
+        let atomic = try plan.atomic.map { try ModelStep($0, on: device, now: self.now) }
         let steps = try plan.steps.shuffled(using: &self.random).map {
             try ModelStep($0, on: device, now: self.now)
         }
@@ -144,11 +165,16 @@ final class ModelWorld {
         for step in plan.steps {
             if case .download = step.operation { trees.willDownload(step.id) }
         }
+        let atomicChanges = plan.atomic.map(trees.willSend)
         try trees.commit()
+        let isAtomicFirst = self.chance(50)
+        if isAtomicFirst { try self.run(atomic, atomicChanges, on: device) }
         for (step, change) in zip(steps, changes) where !self.fault(10) {
             if self.fault(10) { self.interference() }
             try self.run(step, change, on: device)
         }
+        if !isAtomicFirst { try self.run(atomic, atomicChanges, on: device) }
+        if self.confirmsAll { self.answer(.confirm, on: device) }
         if self.fault(15) {
             self.trace.append("\(device.name) restarts")
             try device.restart()
@@ -203,6 +229,11 @@ final class ModelWorld {
         guard let number = step.perform(disk: &device.disk, server: &self.server) else {
             return line += ": failed"
         }
+        if let code = step.refusal(from: before, to: self.server, isServerOld: self.isServerOld) {
+            self.server = before
+            _ = device.trees.didRefuse(step.step.operation, of: step.entry, code: code)
+            return line += ": \(code)"
+        }
         if step.step.operation == .download(keepsLocal: true), device.isWritable,
             let value = step.entry.local?.content?.value, value.magnitude >= 100,
             before.items[step.entry.remoteStamp?.number ?? 0]?.versions.contains(value) == true
@@ -210,7 +241,7 @@ final class ModelWorld {
             throw Violation("\(value) became a conflict copy, although the server had received it")
         }
         self.performed.append(step)
-        try self.audience?.check(self.server)
+        try self.checkServer()
         if step.changedSide == .remote, self.fault(25) { return line += ": response lost" }
         step.record(number, on: device, server: self.server)
         guard let change, let item = self.server.items[number] else { return }
@@ -222,17 +253,65 @@ final class ModelWorld {
         }
     }
 
+    private func run(_ steps: [ModelStep], _ changes: [SentChange?], on device: ModelDevice) throws {
+        guard !steps.isEmpty, !self.fault(10) else { return }
+        self.trace.append("  at once: \(steps.map { "#\($0.step.id.rawValue) \($0.step.operation)" })")
+        guard let new = ModelStep.rearranging(self.server, by: steps) else {
+            return self.trace.append("    failed")
+        }
+        let codes = steps.map {
+            self.isServerOld ? "unsupported" : $0.refusal(from: self.server, to: new, isServerOld: false)
+        }
+        guard codes.allSatisfy({ $0 == nil }) else {
+            for case (let step, let code?) in zip(steps, codes) {
+                _ = device.trees.didRefuse(step.step.operation, of: step.entry, code: code)
+            }
+            return self.trace.append("    \(codes)")
+        }
+        self.server = new
+        self.performed += steps
+        try self.checkServer()
+        guard !self.fault(25) else { return self.trace.append("    response lost") }
+        for (step, change) in zip(steps, changes) {
+            let number = step.entry.remoteStamp?.number ?? 0
+            step.record(number, on: device, server: new)
+            guard let change, let item = new.items[number] else { continue }
+            device.trees.didSend(step.step.id, change, stamp: RemoteStamp(number, item))
+        }
+    }
+
     // MARK: Properties
+
+    private func checkServer() throws {
+        try self.audience?.check(self.server)
+        // Without birth times, a crash can make a local temporary name look like the user's.
+        guard !self.isServerOld, self.devices.allSatisfy(\.hasBirthTimes), let step = self.performed.last,
+            let name = step.target?.name, step.changedSide == .remote, name.contains("(moving"),
+            name != step.entry.local?.place.name
+        else { return }
+        throw Violation("the server has a name that no user typed: \(name)")
+    }
+
+    private func checkNeed(of questions: [Question]) throws {
+        let hasShares = self.server.items.values.contains { !$0.readers.isEmpty }
+        self.hasHadShares = self.hasHadShares || hasShares
+        guard questions.isEmpty || self.hasHadShares || self.isServerOld else {
+            throw Violation("a question is needless, since nothing is shared")
+        }
+    }
 
     /// Checks that all steps succeed both forwards and backwards, with the same result.
     private func checkOrder(of steps: [ModelStep], on device: ModelDevice) throws {
         guard Set(steps.map(\.step.id)).count == steps.count else {
             throw Violation("an entry has two steps")
         }
-        guard device.isWritable || steps.allSatisfy({ $0.changedSide != .remote }) else {
+        guard device.isWritable || !device.editable.isEmpty || steps.allSatisfy({ $0.changedSide != .remote }) else {
             throw Violation("\(device.name) writes with read-only access")
         }
-        guard steps.contains(where: { $0.changedSide != nil }) else { return }
+        // Any other step below such a move makes it fail, and be planned again.
+        guard steps.contains(where: { $0.changedSide != nil }),
+            !steps.contains(where: { $0.step.conditions.contains(.unchanged) })
+        else { return }
         let results = try [steps, steps.reversed()].map { steps in
             var (disk, server) = (device.disk, self.server)
             for step in steps where step.perform(disk: &disk, server: &server) == nil {
@@ -272,4 +351,12 @@ final class ModelWorld {
             throw Violation("lost \(self.mustSurvive.subtracting(values).sorted())")
         }
     }
+}
+
+extension Plan {
+    var isIdle: Bool { self.steps.isEmpty && self.atomic.isEmpty && self.questions.isEmpty }
+}
+
+extension Step {
+    fileprivate var isAside: Bool { if case .renameAside = self.operation { true } else { false } }
 }

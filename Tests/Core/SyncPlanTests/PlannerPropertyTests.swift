@@ -103,25 +103,6 @@ struct PlannerPropertyTests {
         }
     }
 
-    @Test(.ci) func `no step puts content below a folder where the disk hasn't had it`() throws {
-        try self.forRandomTrees(40, devices: 1, hasHiddenItems: false) { world in
-            let device = world.devices[0]
-            world.edit(device, "mkdir p; mkdir p/d; write p/d/x 91; write p/d/y 92; mkdir q")
-            try world.settle()
-            world.audience = ModelAudience(device, world.server)
-            // Random edits rarely both change a file and move it, which is the dangerous case.
-            let scripts = [
-                "rm p/d/x; mv p/d q/d", "write p/d/x 93; mv p/d q/d", "mv p/d q/d; write q/d/x 93",
-                "mv p/d/x p/x; mv p/d q/d", "mv p/d/x q/x; write q/x 93",
-            ]
-            for line in scripts.randomElement(using: &world.random)?.split(separator: "; ") ?? [] {
-                world.edit(device, String(line))
-            }
-            for _ in 0..<Int.random(in: 0...6, using: &world.random) { world.editRandomly(device) }
-            try self.race(world, editors: world.devices)
-        }
-    }
-
     @Test(.ci) func `a device that only receives sends nothing, however often it restarts`() throws
     {
         var initial: [SyncEntry] = []
@@ -160,7 +141,7 @@ struct PlannerPropertyTests {
             device.disk = world.devices[0].disk
             try world.settle([device])
             try device.restart()
-            guard try world.turn(device).steps.isEmpty, device.trees.openIDs.isEmpty,
+            guard try world.turn(device).isIdle, device.trees.openIDs.isEmpty,
                 world.performed.allSatisfy({ $0.changedSide == nil })
             else { throw Violation("there was something to do") }
         }
@@ -182,8 +163,6 @@ struct PlannerPropertyTests {
                 let paths = ["a", "b", "a/c", "b/a"].filter { _ in world.chance(30) }
                 world.exclude(paths, on: world.devices[0])
             }
-            try world.settle()
-            try world.outlastTemporaryNames()
         }
     }
 }

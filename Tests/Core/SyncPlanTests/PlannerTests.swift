@@ -45,7 +45,7 @@ struct PlannerTests {
             "a deleted folder keeps only what is new", ann: "write a/y 3", bob: "rm a",
             gives: "a/ a/y=3 b/ f=1"),
         Example(
-            "the move that arrives first stands", ann: "mv f g", bob: "mv f h",
+            "the rename that arrives first stands", ann: "mv f g", bob: "mv f h",
             gives: "a/ a/x=2 b/ g=1"),
         Example(
             "but a rename doesn't undo a move", ann: "mv a/x a/y", bob: "mv a/x b/x",
@@ -54,9 +54,11 @@ struct PlannerTests {
             "an edit follows a move within a moved folder", ann: "mkdir a/c; mv a/x a/c/x",
             bob: "mv a b/a; write b/a/x 3", gives: "b/ b/a/ b/a/c/ b/a/c/x=3 f=1"),
         Example(
-            "the first move stands if folders are moved into each other", ann: "mv a b/a",
-            bob: "mv b a/b",
-            gives: "b/ b/a/ b/a/x=2 f=1"),
+            "the move that arrives last stands", ann: "mv f a/f", bob: "mv f b/f",
+            gives: "a/ a/x=2 b/ b/f=1"),
+        Example(
+            "also if folders are moved into each other", ann: "mv a b/a", bob: "mv b a/b",
+            gives: "a/ a/b/ a/x=2 f=1"),
         Example(
             "names can be swapped", ann: "mv a t; mv b a; mv t b", bob: "write a/x 3",
             gives: "a/ b/ b/x=3 f=1"),
@@ -99,77 +101,6 @@ struct PlannerTests {
         world.edit(world.devices[0], example.ann)
         world.edit(world.devices[1], example.bob)
         #expect(try self.result(world) == example.result)
-    }
-
-    @Test(arguments: [
-        "rm a/x; mv a b/a", "mv a/x y; mv a b/a", "write a/x 3; mv a b/a",
-        "mv a/x b/x; write b/x 3",
-        "mkdir c; mv a/x c/x; write c/x 3", "mkdir b/c; mv a b/c/a; write b/c/a/y 3",
-        "mv a/x t; mv f a/f; mv t b/x; write a/f 3; write b/x 4",
-        "mv a b/a; rm b/a/x; write b/a/x 3",
-    ])
-    func `a folder's members see nothing on the way that the user didn't put there`(script: String)
-        throws
-    {
-        let world = try self.world()
-        world.audience = ModelAudience(world.devices[0], world.server)
-        world.edit(world.devices[0], script)
-        let expected = world.devices[0].disk.listing().joined(separator: " ")
-        #expect(try self.result(world) == expected)
-    }
-
-    /// Ann takes something out of the share `a`, while another user moves it within the share.
-    @Test(
-        arguments: [
-            ("mv a/d/y b/y; write b/y 9", "mv a/d/y a/e/y"),
-            ("mv a/d b/d; write b/d/y 9", "mv a/d a/e/d"),
-            ("mv a/d b/d; write b/d/new 9", "mv a/d a/e/d"),
-            ("mv a/d b/d; mv b/secret b/d/secret", "mv a/d a/e/d"),
-            ("mv a/d b/d; write b/d/y 9", "mv a/d/y a/y"),
-            ("mv a/d b/d; write b/d/y 9", "mv a/d/y a/y; rm a/d"),
-        ], 0..<4)
-    func `another user's move doesn't take new content back into a share`(
-        scripts: (ann: String, other: String), turnsBefore: Int
-    ) throws {
-        let world = try self.world()
-        let ann = world.devices[0]
-        world.edit(nil, "mkdir a/d; mkdir a/e; write a/d/y 3; write b/secret 9")
-        try world.settle()
-        world.edit(ann, scripts.ann)
-        for _ in 0..<turnsBefore where world.server.listing().contains("a/d/y=3") {
-            let before = world.server
-            try world.turn(ann)
-            guard !world.server.listing().contains("a/d/y=3") else { continue }
-            // The other user's move arrives just before the first of Ann's.
-            world.server = before
-            world.edit(nil, scripts.other)
-            for step in world.performed where step.changedSide == .remote {
-                _ = step.perform(disk: &ann.disk, server: &world.server)
-            }
-            try ann.restart()
-        }
-        if world.server.listing().contains("a/d/y=3") { world.edit(nil, scripts.other) }
-        for _ in 0..<12 {
-            try world.turn(ann)
-            let shown = world.server.listing().filter { $0.hasPrefix("a/") && $0.hasSuffix("=9") }
-            try #require(shown == [])
-        }
-        _ = try self.result(world)
-    }
-
-    @Test func `a file that is moved and edited keeps its identity and its versions`() throws {
-        let world = try self.world()
-        world.edit(world.devices[0], "mv a/x b/x; write b/x 3")
-        #expect(try self.result(world) == "a/ b/ b/x=3 f=1")
-        #expect(world.server.items.values.contains { $0.versions == [2, 3] })
-    }
-
-    @Test func `a deletion that is held holds the move of its folder`() throws {
-        let world = try self.world()
-        let device = world.devices[0]
-        world.edit(device, "rm a/x; mv a b/a")
-        for _ in 0..<4 { try world.turn(device) { device.trees[$0]?.local == nil } }
-        #expect(world.server.listing() == ["a/", "a/x=2", "b/", "f=1"])
     }
 
     @Test func `an older edit that arrives last becomes the conflict copy`() throws {
@@ -313,6 +244,16 @@ struct PlannerTests {
         #expect(copies() == 2)
     }
 
+    @Test(arguments: [(3, 4, "f(conflict)=4 f=3"), (0, 4, "f=4"), (3, 0, "f=3")])
+    func `at a first sync the server's file keeps the name, unless it is empty`(
+        theirs: Int, ours: Int, result: String
+    ) throws {
+        let world = try ModelWorld(seed: 1, devices: 1)
+        world.edit(nil, "write f \(theirs)")
+        world.edit(world.devices[0], "write f \(ours)")
+        #expect(try self.result(world) == result)
+    }
+
     @Test func `a new file that equals an old version is no conflict`() throws {
         let world = try self.world()
         world.edit(nil, "write g 3")
@@ -393,44 +334,6 @@ struct PlannerTests {
         world.edit(ann, "mv g.tmp f")
         world.exclude([], on: ann)
         #expect(try self.result(world) == "a/ a/x=2 b/ f(conflict)=3 f=4")
-    }
-
-    @Test func `a staged folder arrives although its parent is excluded and renamed`() throws {
-        let world = try ModelWorld(seed: 1, devices: 1)
-        let ann = world.devices[0]
-        world.edit(nil, "mkdir a; mkdir a/d")
-        try world.settle()
-        world.edit(ann, "mv a/d swap; mkdir a/d; mv swap a/d/c")
-        for _ in 0..<2 { try world.turn(ann) }
-        try #require(world.server.listing().contains { $0.contains("(moving") })
-        world.exclude(["a"], on: ann)
-        world.edit(nil, "mv a A")
-        try world.settle()
-        try world.checkConvergence()
-        #expect(world.server.listing() == ["A/", "A/d/", "A/d/c/"])
-    }
-
-    @Test func `an item that keeps a temporary name outside its excluded folder is synced later`()
-        throws
-    {
-        let world = try self.world()
-        world.exclude(["a"], on: world.devices[0])
-        try world.settle()
-        world.edit(nil, "mv a/x x_(moving_9-1)")
-        try world.settle()
-        #expect(world.devices[0].disk.listing() == ["b/", "f=1"])
-        try world.outlastTemporaryNames()
-        #expect(world.devices[0].disk.listing() == ["b/", "f=1", "x (moving 9-1)=2"])
-    }
-
-    @Test func `an excluded folder leaves the disk although it has a temporary name`() throws {
-        let world = try self.world()
-        let ann = world.devices[0]
-        world.edit(ann, "write a/new 3")
-        world.exclude(["a"], on: ann)
-        world.edit(nil, "mv a a_(moving_9-1)")
-        #expect(try self.result(world).contains("a (moving 9-1)/new=3"))
-        #expect(ann.disk.listing() == ["b/", "f=1"])
     }
 
     @Test func `a move ends although its excluded folder has moved to one that the disk lacks`()

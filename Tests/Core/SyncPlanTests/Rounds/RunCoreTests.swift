@@ -39,7 +39,7 @@ struct RunCoreTests {
         #expect(script.round() == "withoutFeed wait")
         #expect(script.round(isNotified: true) == "withFeed wait")
         #expect(script.round(hasResults: true) == "withFeed wait")
-        #expect(script.round(UserRequests(decision: .confirm)) == "withFeed wait")
+        #expect(script.round(UserRequests(answers: ["1": .confirm])) == "withFeed wait")
     }
 
     @Test func `rounds go on during a long pass, except for the first`() throws {

@@ -111,48 +111,29 @@ struct SyncCoreTests {
             .found(item, at: Place(.root, "a"), as: script.entry),
         ]
         try script.round()
+        try script.round(after: .seconds(1))
+        try script.finish(.success(.hashed(Content(hash: [0], sizeBytes: 0))))
         #expect(script.entry?.synced?.content?.hash == (isCopy ? nil : [1]))
         #expect(script.trees.position.writer == (isCopy ? 20 : 10))
         #expect(!script.core.isCopy)
     }
 
-    /// With coarse times, two files can have the same size, modification time and change time.
-    @Test(arguments: ["link", "younger file", "known file", "remount"])
-    func `a file that replaces one with the same times isn't taken for corruption`(cause: String)
-        throws
-    {
+    @Test(arguments: [false, true])
+    func `different content is an edit, with a stored notice if nothing showed a write`(
+        wasWritten: Bool
+    ) throws {
         let script = try CoreScript().synced()
-        var content = Content(hash: nil, sizeBytes: 1)
-        var stamp = LocalStamp(inode: 7, created: 1, modified: 0, changed: 2)
-        func find(_ name: String, as entry: SyncEntry?) throws {
-            let item = LocalItem(stamp: stamp, content: content, isExecutable: true)
-            script.observations = [.found(item, at: Place(.root, name), as: entry)]
-            try script.round()
-        }
-        // The new mode makes the file suspicious.
-        try find("a", as: script.entry)
-        (stamp.inode, stamp.created) = (8, cause == "younger file" ? 2 : 1)
-        content.isLink = cause == "link"
-        if cause == "known file" { try find("b", as: nil) }
-        try find("a", as: script.entry)
+        let stamp = LocalStamp(inode: 7, created: 1, modified: 0, changed: 2)
+        let item = LocalItem(stamp: stamp, content: Content(hash: nil, sizeBytes: 1), wasWritten: wasWritten)
+        script.observations = [.found(item, at: Place(.root, "a"), as: script.entry)]
+        try script.round()
         try script.round(after: .seconds(1))
-        content.hash = [2]
-        try script.finish(.success(.hashed(content)))
-        #expect(script.entry?.local?.content == content)
-        #expect(script.entry?.synced?.content?.hash == (cause == "remount" ? nil : [1]))
-    }
-
-    @Test func `an excluded file that keeps a temporary name is downloaded the next day`() throws {
-        let script = try CoreScript()
-        for (version, name) in [(1 as UInt8, "a"), (2, "a (moving 9-1)")] {
-            var feed = script.feed(version, name: name)
-            feed.excludedPaths = ["a"]
-            try script.round(SyncRound(feed: feed))
-        }
-        try script.round(after: .seconds(23 * 3_600))
-        #expect(script.started.isEmpty)
-        try script.round(after: .seconds(3_600))
-        #expect(script.started.count == 1)
+        try script.finish(.success(.hashed(CoreScript.content(2))))
+        #expect(script.started.map(\.operation) == [.upload])
+        try script.crash()
+        #expect(script.trees.agenda.hiddenChanges.map(\.path) == (wasWritten ? [] : ["a"]))
+        try script.round(SyncRound(requests: UserRequests(dismisses: true)))
+        #expect(script.trees.agenda.hiddenChanges.isEmpty)
     }
 
     @Test func `a revocation is committed before any file is removed`() throws {
