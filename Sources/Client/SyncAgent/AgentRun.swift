@@ -8,6 +8,7 @@ import SyncPlan
 final class AgentRun {
     /// The delays while no edge answers. The network may return at any moment.
     private static let offlineDelays = Backoff(from: .milliseconds(250), upTo: .seconds(4))
+    private static let requestInterval = Duration.milliseconds(250)
 
     private let setup: SyncContext
     private let engine: SharedEngine
@@ -21,8 +22,9 @@ final class AgentRun {
 
     /// Performs a run. Returns `nil` when a single pass is complete, and otherwise what ended it.
     ///
-    /// - Parameter awaitsServer: Whether to keep watching the folder while no edge answers.
-    static func run(_ setup: SyncContext, isContinuous: Bool, awaitsServer: Bool = false) async
+    /// - Parameter delay: How long to only watch the folder, because the server has failed the last
+    ///   run. That then goes on for as long as no edge answers.
+    static func run(_ setup: SyncContext, isContinuous: Bool, after delay: Duration? = nil) async
         -> SyncError?
     {
         setup.inbox.isCancelled = false
@@ -35,7 +37,7 @@ final class AgentRun {
                 defer { group.cancelAll() }
                 if isContinuous { FolderMonitor(setup: setup, engine: engine).start(in: &group) }
                 do throws(SyncError) {
-                    let feed = try await Self.connect(setup, engine, awaitsServer: awaitsServer)
+                    let feed = try await Self.connect(setup, engine, after: delay)
                     let agentRun = AgentRun(setup, engine, feed, isContinuous: isContinuous)
                     defer { agentRun.remoteWatcher?.close() }
                     try await agentRun.loop(&group)
@@ -51,21 +53,27 @@ final class AgentRun {
         }
     }
 
-    private static func connect(_ setup: SyncContext, _ engine: SharedEngine, awaitsServer: Bool)
+    private static func connect(
+        _ setup: SyncContext, _ engine: SharedEngine, after delay: Duration?
+    )
         async throws(SyncError) -> RemoteFeed
     {
-        var delays = Self.offlineDelays
+        var (delays, end) = (Self.offlineDelays, setup.environment.now + (delay ?? .zero))
         setup.inbox.isWaitingForServer = true
         defer { setup.inbox.isWaitingForServer = false }
         while true {
+            // A request from the user ends the wait.
+            while setup.environment.now < end, setup.inbox.status.state != .scanning {
+                do { try await setup.loop.sleep(for: Self.requestInterval) } catch {
+                    throw .remote(.cancelled)
+                }
+            }
             do { return try await RemoteFeed.connect(setup, engine) } catch {
-                guard awaitsServer, error.isOffline else { throw error }
+                guard delay != nil, error.isOffline else { throw error }
                 setup.inbox.stop(with: error)
             }
             try await engine.run { (engine) throws(SyncError) in try engine.checkMounted() }
-            do { try await setup.loop.sleep(for: delays.next()) } catch {
-                throw .remote(.cancelled)
-            }
+            end = setup.environment.now + delays.next()
         }
     }
 

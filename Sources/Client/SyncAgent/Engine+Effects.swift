@@ -50,8 +50,8 @@ extension Engine {
             do { return .probedNewFolder(intent, try self.probeNewFolder(path)) } catch {
                 return .failed(intent.entry.id, ItemError(error))
             }
-        case .askGroup(let intent, let time, let waits):
-            let unsent = setup.group?.unsent(asOf: time, besides: setup.inbox, waits: waits)
+        case .askGroup(let intent, let time):
+            let unsent = setup.group?.unsent(asOf: time, besides: setup.inbox)
             return .groupAnswered(intent, unsent: unsent)
         case .publishUnsent(let unsent, let moves, let time):
             setup.group?.publish(unsent, moves, asOf: time, by: setup.inbox)

@@ -89,7 +89,7 @@ extension Engine {
         guard let stamp = entry.remoteStamp, let remote = entry.remote,
             let place = self.remotePlace(remote.place)
         else {
-            return entry.local.flatMap { self.remotePlace($0.place) }.map {
+            return entry.local.flatMap { self.remotePlace($0.place, createsFolders: true) }.map {
                 .change(.createFolder($0))
             }
         }

@@ -142,15 +142,23 @@ final class Engine {
             progress: self.core.progress)
     }
 
-    /// Brings the local tree up to date while no round can begin.
-    func scan(_ events: [FolderEvent]) {
-        guard self.failure == nil, !events.isEmpty || self.scanner.isDirty else { return }
+    /// Brings the local tree up to date while no round can begin, and answers the other agents.
+    func scan(_ events: [FolderEvent], askedAt: Instant?) {
+        guard self.failure == nil, !events.isEmpty || askedAt != nil || self.scanner.isDirty else {
+            return
+        }
+        guard !self.trees.position.cursor.isEmpty else {
+            // The first round will scan everything, and delete nothing.
+            guard let askedAt, case .stopped = self.setup.inbox.status.state else { return }
+            self.setup.group?.publish([], .empty, asOf: askedAt, by: self.setup.inbox)
+            return
+        }
         self.forwardToGroup(events)
         self.scratch.events = events
         defer { self.scratch = Scratch() }
         do throws(SyncError) {
             try self.checkMounted()
-            try self.run(.eventsArrived)
+            try self.run(.stalled(askedAt: askedAt))
         } catch { self.failure = error }
     }
 

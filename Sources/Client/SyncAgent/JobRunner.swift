@@ -1,3 +1,4 @@
+import Cryptography
 import FileClient
 import IORuntime
 import SyncPlan
@@ -26,7 +27,7 @@ struct JobRunner: Sendable {
                 .fetch where self.exceedsRequest(job, .download), .upload, .download, .downloadHuge:
                 outcomes = [.success(try await self.transfer(job.items[0]))]
             case .send: outcomes = try await self.send(job.items)
-            case .atomic: outcomes = try await self.send(job.items, isAtomic: true)
+            case .atomic: outcomes = try await self.rearrange(job.items)
             case .fetch: outcomes = try await self.fetch(job.items)
             }
         } catch { outcomes = job.items.map { _ in .failure(error) } }
@@ -55,9 +56,10 @@ struct JobRunner: Sendable {
                 items.map { work in
                     Result {
                         try self.checkQuiet(work, at: clock)
-                        let bytes = try self.read(work)
+                        let hashes =
+                            try self.hashUncached(work) ?? BlockHashes(bytes: self.read(work))
                         try self.checkUnchanged(work)
-                        return .hashed(BlockHashes(bytes: bytes))
+                        return .hashed(hashes)
                     }
                 }
             }
@@ -79,11 +81,31 @@ struct JobRunner: Sendable {
         if work.isPrefix { return try await self.hashPrefix(work) }
         let environment = self.setup.environment
         try await self.onDisk { try self.checkQuiet(work, at: clock) }
-        let hashes = try await self.reading(work) { file in
-            try await BlockHashes.of(file, environment)
-        }
+        let hashes =
+            if let uncached = try await self.onDisk({ try self.hashUncached(work) }) {
+                uncached
+            } else {
+                try await self.reading(work) { try await BlockHashes.of($0, environment) }
+            }
         try await self.onDisk { try self.checkUnchanged(work) }
         return .hashed(hashes)
+    }
+
+    /// Hashes a file that is being verified. The page cache may have what the disk has lost.
+    private func hashUncached(_ work: JobItem) throws -> BlockHashes? {
+        guard work.bypassesCache, work.sizeBytes > 0 else { return nil }
+        let (file, size) = (
+            try self.tree.open(Array(work.path.utf8), .read), BlockHashes.blockBytes
+        )
+        defer { file.close() }
+        let pages = (min(work.sizeBytes, size) - 1) / UInt64(AlignedBuffer.alignmentBytes) + 1
+        let buffer = AlignedBuffer(capacityBytes: Int(pages) * AlignedBuffer.alignmentBytes)
+        let blocks = try stride(from: 0, to: work.sizeBytes, by: Int(size)).map { offset in
+            if self.setup.inbox.isCancelled { throw ItemError.changed }
+            let count = try file.readBlocks(into: buffer.bytes, at: offset)
+            return SHA256.hash(UnsafeRawBufferPointer(rebasing: buffer.bytes[..<count]))
+        }
+        return BlockHashes(sizeBytes: work.sizeBytes, blocks: blocks)
     }
 
     /// Hashes what a growing file has so far. If two reads agree, it had those bytes between them.
@@ -153,6 +175,15 @@ struct JobRunner: Sendable {
                 guard let result = results.next() else { throw ItemError.changed }
                 return Outcome.sent(try result.get())
             }
+        }
+    }
+
+    /// Sends an atomic batch. Its moves create its folders, and only the feed shows if they have.
+    private func rearrange(_ items: [JobItem]) async throws -> Outcomes {
+        let changes = items.filter { $0.operation != .createFolder(.remote) }
+        var outcomes = try await self.send(changes, isAtomic: true)[...]
+        return items.map {
+            $0.operation == .createFolder(.remote) ? .success(.sent(nil)) : outcomes.removeFirst()
         }
     }
 

@@ -1,4 +1,5 @@
 import IORuntime
+import Primitives
 import SyncPlan
 import Synchronization
 
@@ -45,9 +46,11 @@ final class SharedEngine: Sendable {
             self.engine.withLock { engine in
                 // With the lock held, the round that follows the wait is still to come.
                 guard inbox.isWaitingForServer else { return }
-                var events: [FolderEvent] = []
-                inbox.post { events = exchange(&$0.events, with: []) }
-                engine.scan(events)
+                var (events, askedAt) = ([FolderEvent](), Instant?.none)
+                inbox.post {
+                    (events, askedAt) = (exchange(&$0.events, with: []), $0.askedAt.take())
+                }
+                engine.scan(events, askedAt: askedAt)
             }
         }
     }

@@ -48,11 +48,10 @@ package final class SyncAgent: Sendable {
     package func run() async {
         if let shares { return await shares.run() }
         var delays = Self.retryDelays
-        var reported: SyncError?
+        var (reported, delay) = (SyncError?.none, Duration?.none)
         while !Task.isCancelled {
             let start = self.setup.environment.now
-            let error = await AgentRun.run(
-                self.setup, isContinuous: true, awaitsServer: reported?.isOffline == true)
+            let error = await AgentRun.run(self.setup, isContinuous: true, after: delay.take())
             guard let error, !Task.isCancelled else { return }
             // A run that lasted this long was working, so its error is a new failure: retry soon,
             // and log it even if it equals the last one.
@@ -66,7 +65,12 @@ package final class SyncAgent: Sendable {
                 // A new state would get in the way of a removal that is in progress.
                 do { try await self.setup.loop.sleep(for: SyncCore.shareQuietPeriod) } catch {}
             }
-            if error.isOffline { delays = Self.retryDelays }
+            if case .remote = error {
+                // The next run waits, so that the folder is watched and other agents get answers.
+                if error.isOffline { delays = Self.retryDelays }
+                delay = delays.next()
+                continue
+            }
             // A question that no run has taken would end every wait at once. It will be repeated.
             self.setup.inbox.post { $0.askedAt = nil }
             await self.setup.inbox.wait(atMost: delays.next())

@@ -19,6 +19,14 @@ package struct SyncReport: Codable, Equatable, Sendable {
         package let text: String
     }
 
+    /// What only the command that has sent a request needs. It is never printed.
+    @Memberwise package struct Reply: Codable, Equatable, Sendable {
+        /// The state of the path that was asked for.
+        package var file: FileState?
+        /// In a busy state, whether the agent has completed the last request and has new work.
+        package var isPassComplete: Bool?
+    }
+
     package let folder: String
     package let remote: String
     package let device: String
@@ -41,19 +49,14 @@ package struct SyncReport: Codable, Equatable, Sendable {
     package let conflicts: [String]
     package let conflictCount: Int
     package let heldDeletions: Int
-    package let heldPaths: [String]
     /// A report that release 0.3.0 has saved has none.
     package let questions: [SyncStatus.Question]?
     package let notices: [SyncStatus.Problem]
     package let ignoredCount: Int
     /// The last changes, newest first.
     package var recent: [Change] = []
-    /// The state of the path that was asked for.
-    package var file: FileState?
     package var isWatching: Bool
-    /// In a busy state, whether the agent has completed the last request and has new work.
-    /// It is only for the command that waits for that request, and is never printed.
-    package var isPassComplete: Bool?
+    package var reply: Reply?
 
     package init(_ folder: SyncedFolder, _ status: SyncStatus = SyncStatus()) {
         self.folder = folder.path
@@ -83,7 +86,6 @@ package struct SyncReport: Codable, Equatable, Sendable {
         self.conflicts = status.conflicts
         self.conflictCount = status.conflictCount
         self.heldDeletions = status.heldDeletions
-        self.heldPaths = status.heldPaths
         self.questions = status.questions
         self.notices = status.notices
         self.ignoredCount = status.ignoredCount

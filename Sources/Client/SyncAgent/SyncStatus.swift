@@ -78,11 +78,6 @@ package struct SyncStatus: Equatable, Sendable {
     package var heldDeletions: Int {
         self.questions.filter { $0.kind == .deletions }.reduce(0) { $0 + $1.itemCount }
     }
-
-    /// Some of them, without the contents of deleted folders.
-    package var heldPaths: [String] {
-        self.questions.filter { $0.kind == .deletions }.flatMap(\.items)
-    }
 }
 
 /// Something that an agent has done. Paths are relative to the synced folder.

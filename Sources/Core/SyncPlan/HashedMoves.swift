@@ -65,14 +65,18 @@ struct HashedMoves {
     }
 
     /// The missing files that have moved, or may have.
-    fileprivate var sources: Set<EntryID> { self.undecided.union(self.moves.compactMap(\.owner?.id)) }
+    fileprivate var sources: Set<EntryID> {
+        self.undecided.union(self.moves.compactMap(\.owner?.id))
+    }
 
     /// The files whose deletion or upload must wait, because they may be one half of a move.
     var undecided: Set<EntryID> {
         guard self.isUndecided else { return [] }
-        let deleted = self.lost.values.joined().filter { $0.local == nil }
+        let sources = self.lost.values.joined().filter {
+            $0.local == nil || $0.local?.content?.hash != nil
+        }
         let arrived = self.gained.filter { self.lost[$0.key] != nil }.values.joined()
-        return Set((deleted + arrived).map(\.id))
+        return Set((sources + arrived).map(\.id))
     }
 
     /// Gives each moved file its entry back.
@@ -100,7 +104,9 @@ struct HashedMoves {
 
 extension SyncTrees {
     /// Returns the missing files whose deletion must not be approved yet; see `HashedMoves`.
-    @_spi(Testing) public func possiblyMovedFiles(busy: Set<EntryID>, isStuck: (EntryID) -> Bool) -> Set<EntryID> {
+    @_spi(Testing) public func possiblyMovedFiles(busy: Set<EntryID>, isStuck: (EntryID) -> Bool)
+        -> Set<EntryID>
+    {
         HashedMoves(in: self, busy: busy, isStuck: isStuck).sources
     }
 }

@@ -64,12 +64,16 @@ struct MovedContents {
     mutating func note(_ new: SyncEntry, replacing old: SyncEntry?) {
         // A file that is only rechecked, as all are after a remount of exFAT, counts as written
         // only if its hash then differs.
-        // A file with another inode or time has no hash yet. So its content differs from the synced
-        // one even if the bytes are equal, as in `mv b a`.
-        guard let content = new.local?.content, content != new.synced?.content, new.recheck == nil,
-            old?.local == nil || old?.recheck != nil
+        guard let content = new.local?.content, content != new.synced?.content, new.recheck == nil
+        else { return }
+        // A file with another inode or time has no hash yet, so its content differs from the synced
+        // one even if the bytes are equal. That counts after `mv b a`, but not after one `touch`.
+        let wasChanged = old?.local?.content != old?.synced?.content
+        guard
+            (content.hash != nil && content != old?.local?.content) || old?.local == nil
+                || old?.recheck != nil
                 || old?.localStamp?.inode != new.localStamp?.inode
-                || old?.localStamp?.modified != new.localStamp?.modified
+                || (wasChanged && old?.localStamp?.modified != new.localStamp?.modified)
         else { return }
         self.written.insert(new.id)
     }

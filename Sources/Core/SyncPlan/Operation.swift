@@ -44,7 +44,8 @@ public struct Step: Equatable, Sendable {
 public struct Plan: Equatable, Sendable {
     /// At most one step per entry. They may run in any order, or concurrently.
     public var steps: [Step] = []
-    /// Further moves and deletions on the server, which must all take effect at once.
+    /// Further moves and deletions on the server, which must all take effect at once. A folder
+    /// among them is created by the move into it.
     public var atomic: [Step] = []
     /// The local changes that can't be sent, because the user's access is read-only.
     public var readOnly: [EntryID] = []

@@ -5,8 +5,6 @@
 // atomic command. So does `mv a t; mkdir a; mv t a/b`, whose move creates the folder, and
 // `mv a/b t; rm -r a; mv t a`, with the deletion.
 extension Planner {
-    /// The server's limit for an atomic batch.
-    static let maxAtomicSteps = 1_000
     /// With more local renames that wait for each other, all of them use temporary names.
     private static let maxChainedRenames = 64
 
@@ -31,7 +29,7 @@ extension Planner {
         let waiting = Set(draft.waits.map(\.id))
         func take(_ steps: [Step], _ members: Set<EntryID>) {
             guard grouped.isDisjoint(with: members),
-                grouped.count + members.count <= Self.maxAtomicSteps
+                grouped.count + members.count <= self.trees.readers.maxAtomicSteps
             else { return }
             grouped.formUnion(members)
             draft.plan.atomic += steps
@@ -56,7 +54,8 @@ extension Planner {
                 }
             }
         }
-        for last in self.chainEnds(in: draft) where grouped.count < Self.maxAtomicSteps {
+        for last in self.chainEnds(in: draft)
+        where grouped.count < self.trees.readers.maxAtomicSteps {
             if case .steps(let steps, let members) = self.group(around: last) {
                 take(steps, members)
             }
@@ -90,7 +89,8 @@ extension Planner {
         guard waits.count > 1 else { return [] }
         let next = Dictionary(waits.map { ($0.target, $0.id) }) { first, _ in first }
         return draft.plan.steps.compactMap { step in
-            let chain = Array(sequence(first: step.id) { next[$0] }.prefix(Self.maxAtomicSteps / 2))
+            let chain = Array(
+                sequence(first: step.id) { next[$0] }.prefix(self.trees.readers.maxAtomicSteps / 2))
             return chain.count > 2 ? chain.last : nil
         }
     }
@@ -102,7 +102,9 @@ extension Planner {
         planner.together = [first]
         var (pending, steps) = ([first], [Step]())
         while let id = pending.last {
-            guard planner.together.count <= Self.maxAtomicSteps else { return .impossible }
+            guard planner.together.count <= self.trees.readers.maxAtomicSteps else {
+                return .impossible
+            }
             guard let entry = self.trees[id], !self.context.busy.contains(id),
                 !self.context.isHeld(id)
             else { return .blocked(id, .nothing) }
@@ -111,8 +113,8 @@ extension Planner {
             case .wait(let other, _) where planner.together.insert(other).inserted:
                 pending.append(other)
                 continue
-            // The move into a new folder creates it.
-            case .run(.createFolder(.remote), _): break
+            case .run(.createFolder(.remote), _):
+                steps.append(Step(id: id, operation: .createFolder(.remote)))
             case .run(.move(.remote, let place), let conditions):
                 steps.append(
                     Step(id: id, operation: .move(.remote, to: place), conditions: conditions))

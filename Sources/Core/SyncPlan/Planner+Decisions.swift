@@ -399,7 +399,6 @@ extension Planner {
         if let change = self.mergeAttributes(entry, local, remote, synced) { return .run(change) }
         if ours == theirs { return nil }
         if ours == synced.content {
-            // Known bug: ops/reference/known-bugs.md#needless-conflict-copies
             // Only the server has changed, unless the user has moved an equal content here from
             // another file. That counts as an edit, since it may be the last copy; see
             // `MovedContents`. If the other file isn't hashed yet, the decision waits for that.

@@ -23,6 +23,8 @@ struct ReaderAnswers {
     /// Whether the server knows no conditions on readers and no atomic batches, as before an
     /// upgrade is confirmed.
     var isUnsupported = false
+    /// The size of an atomic batch. The server takes fewer steps if their names are long.
+    var maxAtomicSteps = 1_000
     /// The contents that were uploaded while a move was unsent, and the folders that had them on
     /// the disk. Forgetting one only costs another upload.
     var uploads: [EntryID: (content: Content, ancestry: Set<EntryID>)] = [:]

@@ -2,6 +2,7 @@ import FileClient
 import IORuntime
 import Primitives
 import SyncAgent
+import SyncPlan
 import Testing
 
 /// Which desktop notifications a sequence of statuses causes.
@@ -56,12 +57,14 @@ struct AlertHistoryTests {
         #expect(self.watch(.upToDate) == [])
     }
 
-    @Test mutating func `each share that ends is shown, and so are formerly ignored files`() {
-        for (path, code) in [
-            ("a", "share-ended"), ("b", "share-ended"), ("c", "no-longer-ignored"),
-        ] {
-            self.status.problems.append(.init(path: path, code: code, message: ""))
+    @Test mutating func `each share that ends is shown, and so is each question`() {
+        for path in ["a", "b"] {
+            self.status.problems.append(.init(path: path, code: "share-ended", message: ""))
             #expect(self.watch(.incomplete, seconds: 4_000).count == 1)
+            self.status.questions = [
+                .init(id: path, kind: .upload, path: "", items: [], itemCount: 1)
+            ]
+            #expect(self.watch(.incomplete).count == 1)
         }
     }
 

@@ -28,12 +28,15 @@ struct IdentityTests {
             for name in 0..<3 { ids.append(try await story.file("\(name)")) }
             if disk.isRunning { _ = story.startAgent() }
             try await story.pause(.seconds(1))
-            for words in script.0.split(separator: ", ").map({ $0.split(separator: " ").map(String.init) }) {
+            for words in script.0.split(separator: ", ").map({
+                $0.split(separator: " ").map(String.init)
+            }) {
                 switch words[0] {
                 case "rm": try story.remove(words[1])
                 case "new": try story.write(words[1], "photo 9")
                 default:
-                    try story.tree.rename(Array(words[0].utf8), to: Array(words[1].utf8), replacesFile: true)
+                    try story.tree.rename(
+                        Array(words[0].utf8), to: Array(words[1].utf8), replacesFile: true)
                 }
             }
             if disk.isRunning { try await story.pause(.seconds(10)) } else { await story.sync() }
@@ -55,14 +58,16 @@ struct IdentityTests {
             try await story.pause(.seconds(60))
             try story.write("plan.new", "new")
             try await story.pause(.seconds(2))
-            try story.tree.rename(Array("plan.new".utf8), to: Array("plan".utf8), replacesFile: true)
+            try story.tree.rename(
+                Array("plan.new".utf8), to: Array("plan".utf8), replacesFile: true)
             try await story.wait { await story.remoteText("plan") == "new" }
             #expect(try await story.file("plan") == id)
         }
     }
 
     @Test(.ci, arguments: [0, 120])
-    func `a file that is saved and then renamed without a network keeps its item`(delay: Int) throws {
+    func `a file that is saved and then renamed without a network keeps its item`(delay: Int) throws
+    {
         try SyncStory.run { story in
             try story.write("plan", "old")
             let agent = story.startAgent()
@@ -107,7 +112,8 @@ struct IdentityTests {
             let events = Mutex<[SyncEvent]>([])
             story.options.log = { event in events.withLock { $0.append(event) } }
             await story.sync()
-            #expect(events.withLock { $0 } == [.downloaded("pack"), .deleted("loose", isLocal: true)])
+            #expect(
+                events.withLock { $0 } == [.downloaded("pack"), .deleted("loose", isLocal: true)])
         }
     }
 }

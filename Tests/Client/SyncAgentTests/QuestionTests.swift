@@ -11,7 +11,8 @@ struct QuestionTests {
     /// Syncs twelve photos, `trip` with two files, and `club`, which Ben may edit.
     private func run(_ body: @escaping @Sendable (SyncStory) async throws -> Void) throws {
         try SyncStory.run { story in
-            for path in ["trip/passport", "trip/plan", "club/a"] + (0..<12).map({ "photos/\($0)" }) {
+            for path in ["trip/passport", "trip/plan", "club/a"] + (0..<12).map({ "photos/\($0)" })
+            {
                 try await story.put(path, path)
             }
             _ = try await story.addEditor(of: "club")
@@ -90,9 +91,9 @@ struct QuestionTests {
             story.options.excludedPaths = ["trip/passport"]
             await story.sync()
             try story.rename("trip", to: "photos/trip")
-            try story.write("photos/trip/plan", "new")
+            try story.write("photos/trip/plan", "a new plan")
             #expect(await story.sync() == [])
-            #expect(await story.remoteText("photos/trip/plan") == "new")
+            #expect(await story.remoteText("photos/trip/plan") == "a new plan")
         }
     }
 }

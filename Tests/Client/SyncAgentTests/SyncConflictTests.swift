@@ -47,6 +47,8 @@ import Testing
     @Test func `a copy of a remote edit names the device that kept it`() throws {
         try SyncStory.run { story in
             story.options.hostName = "pc"
+            try await story.put("plan", "first")
+            await story.sync()
             try await story.put("plan", "earlier")
             try await story.pause(.seconds(1))
             try story.write("plan", "later")

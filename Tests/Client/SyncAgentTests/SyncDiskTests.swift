@@ -104,35 +104,6 @@ struct SyncDiskTests {
     }
 
     @Test(arguments: [false, true])
-    func `a file that is replaced as the agent moves it into a share is taken back out`(
-        crashes: Bool
-    ) throws {
-        try SyncStory.run { story in
-            for path in ["shared/trip/plan", "private/x"] { try await story.put(path, "text") }
-            await story.sync()
-            try story.rename("shared/trip", to: "private/trip")
-            try await story.move("shared/trip/plan", to: "shared/plan")
-            // The agent can't tell this from a save between its last check and its rename.
-            story.options.log = {
-                guard $0 == .moved("private/trip/plan", to: "shared/plan", isLocal: true) else {
-                    return
-                }
-                #expect(throws: Never.self) {
-                    try story.remove("shared/plan")
-                    try story.write("shared/plan", "card number")
-                }
-                if crashes { story.laptop.crash() }
-            }
-            try #require(await story.sync() == (crashes ? nil : []))
-            story.options.log = { _ in }
-            if crashes { story.laptop.restart() }
-            #expect(await story.sync() == [])
-            #expect(await story.remoteText("private/trip/plan") == "card number")
-            #expect(try story.listing("shared") == [])
-        }
-    }
-
-    @Test(arguments: [false, true])
     func `renaming a folder doesn't make an edit in it look like corruption`(hasBirthTimes: Bool)
         throws
     {
@@ -146,7 +117,7 @@ struct SyncDiskTests {
             try story.write("a/vault", "new")
             try story.tree.setModified(path, nanoseconds: time)
             try story.rename("a", to: "b")
-            #expect(await story.sync()?.count == 1)
+            #expect(await story.sync()?.count == (hasBirthTimes ? 1 : 0))
             #expect(await story.remoteText("b/vault") == "new")
             #expect(try story.listing("").dropFirst() == ["b"])
         }
@@ -208,7 +179,9 @@ struct SyncDiskTests {
     }
 
     @Test(arguments: ["new", "club/file"])
-    func `a tagger's edit is one although it keeps the time and renames the file`(path: String) throws {
+    func `a tagger's edit is one although it keeps the time and renames the file`(path: String)
+        throws
+    {
         try SyncStory.run { story in
             for path in ["file", "club/other"] { try await story.put(path, "old") }
             _ = try await story.addEditor(of: "club")

@@ -27,7 +27,8 @@ struct DeletionGuardTests {
 
     @Test(arguments: [(600, true), (601, false)])
     mutating func `deletions add up for ten minutes`(seconds: Int, isHeld: Bool) {
-        self.deletions.count(9_000, before: EntryID(rawValue: 9_002), at: Timestamp(milliseconds: 0))
+        self.deletions.count(
+            9_000, before: EntryID(rawValue: 9_002), at: Timestamp(milliseconds: 0))
         let results = [self.isHeld(1_000), self.isHeld(1, at: seconds)]
         #expect(results == [false, isHeld])
     }

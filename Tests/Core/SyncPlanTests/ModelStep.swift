@@ -174,7 +174,7 @@ struct ModelStep {
     /// Applies an atomic batch, and returns the new tree, unless one of its steps is impossible.
     static func rearranging(_ server: ModelTree, by steps: [ModelStep]) -> ModelTree? {
         var (moves, deletions) = ([(UInt64, UInt64, [String])](), [UInt64]())
-        for step in steps {
+        for step in steps where step.step.operation != .createFolder(.remote) {
             guard let number = step.unchanged(on: .remote, in: server) else { return nil }
             if let folder = step.number(of: step.route.folder, on: .remote), step.target != nil {
                 moves.append((number, folder, step.route.path))
@@ -191,7 +191,8 @@ struct ModelStep {
 
     private func hasSameChange(in server: ModelTree) -> Bool {
         let item = server.items[self.entry.remoteStamp?.number ?? 0]
-        return item.map { ChangeNumber(rawValue: UInt128($0.change)) } == self.entry.remoteStamp?.change
+        return item.map { ChangeNumber(rawValue: UInt128($0.change)) }
+            == self.entry.remoteStamp?.change
     }
 
     /// Returns the code with which the server refuses to go from `old` to `new` by this step.
@@ -216,7 +217,8 @@ struct ModelStep {
 
     private static func code(_ before: Set<String>, _ after: Set<String>) -> String {
         after.isSubset(of: before)
-            ? "readers-lost" : before.isSubset(of: after) ? "readers-added" : "readers-added-and-lost"
+            ? "readers-lost"
+            : before.isSubset(of: after) ? "readers-added" : "readers-added-and-lost"
     }
 
     private func number(of id: EntryID, on side: Side) -> UInt64? {

@@ -50,7 +50,8 @@ struct ModelStory: CustomStringConvertible {
     }
 
     private init(_ random: inout SeededGenerator) {
-        let kind = random.pick([.anarchy, .anarchy, .oneWriter, .oneWriter] + Kind.allCases) ?? .anarchy
+        let kind =
+            random.pick([.anarchy, .anarchy, .oneWriter, .oneWriter] + Kind.allCases) ?? .anarchy
         self.kind = kind
         // Without birth times, a folder that takes a share's name is that share.
         let knowsFolders = kind == .oneWriter || kind == .member
@@ -92,7 +93,8 @@ struct ModelStory: CustomStringConvertible {
         case _ where self.kind == .album: return .settle
         case 0, 1: return .answer(device: device, random.chance(0.7) ? .confirm : .restore)
         case 2 where self.kind != .member:
-            return .exclude(device: device, ["p/d/c", "r/e", "q"].filter { _ in random.chance(0.3) })
+            return .exclude(
+                device: device, ["p/d/c", "r/e", "q"].filter { _ in random.chance(0.3) })
         case 3: return .settle
         default: return .turn(device: device, seed: random.next(), hasFaults: random.chance(0.6))
         }
@@ -103,16 +105,23 @@ struct ModelStory: CustomStringConvertible {
         let share = tree.items.first { !$1.readers.isEmpty }?.key
         let numbers = self.kind == .album ? tree.below() : share.map { tree.below($0) } ?? []
         func pick(_ numbers: [UInt64]) -> String {
-            String((random.pick(numbers).map(tree.path) ?? "none/none").map { $0 == " " ? "_" : $0 })
+            String(
+                (random.pick(numbers).map(tree.path) ?? "none/none").map { $0 == " " ? "_" : $0 })
         }
         let (files, folders) = (
-            numbers.filter { tree.items[$0]?.isFolder == false }, numbers.filter { tree.items[$0]?.isFolder == true }
+            numbers.filter { tree.items[$0]?.isFolder == false },
+            numbers.filter { tree.items[$0]?.isFolder == true }
         )
         let (file, other, item) = (pick(files), pick(files), pick(numbers))
-        let new = pick(folders + (self.kind == .album ? [] : [share ?? 0])) + "/\(random.pick(["a", "d", "x"]) ?? "")"
+        let new =
+            pick(folders + (self.kind == .album ? [] : [share ?? 0]))
+            + "/\(random.pick(["a", "d", "x"]) ?? "")"
         let scripts =
             self.kind == .album
-            ? ["mv \(file) \(new); mv \(other) \(file)", "mv \(file) t; mv \(other) \(file); mv t \(other)"]
+            ? [
+                "mv \(file) \(new); mv \(other) \(file)",
+                "mv \(file) t; mv \(other) \(file); mv t \(other)",
+            ]
             : ["rm \(item)", "mkdir \(new)", "write \(new) 5", "write \(file) 6"]
                 + repeatElement("mv \(item) \(new)", count: 8)
         return random.pick(scripts) ?? ""
@@ -209,7 +218,8 @@ struct ModelStory: CustomStringConvertible {
             }
         }
         let server = self.isServerOld ? "unconfirmed upgrade" : "current"
-        return (["birth times: \(self.birthTimes), server: \(server)", "server$ \(self.setUp)"] + lines)
+        return
+            (["birth times: \(self.birthTimes), server: \(server)", "server$ \(self.setUp)"] + lines)
             .joined(separator: "\n")
     }
 }
@@ -221,6 +231,10 @@ extension Violation {
 
 extension SeededGenerator {
     fileprivate mutating func below(_ bound: Int) -> Int { Int.random(in: 0..<bound, using: &self) }
-    fileprivate mutating func chance(_ share: Double) -> Bool { Double.random(in: 0..<1, using: &self) < share }
-    fileprivate mutating func pick<Element>(_ all: [Element]) -> Element? { all.randomElement(using: &self) }
+    fileprivate mutating func chance(_ share: Double) -> Bool {
+        Double.random(in: 0..<1, using: &self) < share
+    }
+    fileprivate mutating func pick<Element>(_ all: [Element]) -> Element? {
+        all.randomElement(using: &self)
+    }
 }

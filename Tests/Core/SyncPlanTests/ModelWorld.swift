@@ -91,13 +91,16 @@ final class ModelWorld {
     /// Answers the questions that a device has. A confirmation excuses only their items.
     func answer(_ answer: Question.Answer, on device: ModelDevice) {
         for question in exchange(&device.questions, with: []) {
-            self.trace.append("\(device.name) answers \(question.kind) \(question.items): \(answer)")
+            self.trace.append(
+                "\(device.name) answers \(question.kind) \(question.items): \(answer)")
             device.trees.answerMove(question, answer)
             let numbers = question.items.compactMap { device.trees[$0]?.remoteStamp?.number }
             if answer == .confirm, question.kind == .move {
                 let all = numbers.flatMap { [$0] + self.server.below($0) }
                 self.audience?.excused.formUnion(all.compactMap { self.server.items[$0]?.value })
-            } else if answer == .restore, let inode = device.trees[question.subject]?.localStamp?.inode {
+            } else if answer == .restore,
+                let inode = device.trees[question.subject]?.localStamp?.inode
+            {
                 // The user takes the item back, with whatever they have put in it since.
                 let all = [inode] + device.disk.below(inode)
                 self.audience?.excused.formUnion(all.compactMap { device.disk.items[$0]?.value })
@@ -135,7 +138,10 @@ final class ModelWorld {
         try device.follow(self.server, isComplete: self.fault(5))
         let isFresh = !self.fault(15) && hasScannedAll
         if isFresh { device.scan() }
-        let moved = device.hasBirthTimes ? [] : trees.possiblyMovedFiles(busy: busy.union(device.responses.map(\.id))) { _ in false }
+        let moved =
+            device.hasBirthTimes
+            ? []
+            : trees.possiblyMovedFiles(busy: busy.union(device.responses.map(\.id))) { _ in false }
         for id in trees.openIDs where trees[id]?.awaitsApproval == true && !self.fault(20) {
             if !moved.contains(id) { trees.approveDeletion(id) }
         }
@@ -145,7 +151,8 @@ final class ModelWorld {
             Planner.Context(
                 isWritable: device.isWritable, now: self.now, user: device.name,
                 busy: busy.union(device.responses.map(\.id)), isHeld: held.contains,
-                hasScannedAll: hasScannedAll, editable: device.editable, trustsInodes: device.hasBirthTimes))
+                hasScannedAll: hasScannedAll, editable: device.editable,
+                trustsInodes: device.hasBirthTimes))
         let plan = planner.plan()
         trees.ask(plan.questions)
         device.questions = plan.questions
@@ -253,14 +260,17 @@ final class ModelWorld {
         }
     }
 
-    private func run(_ steps: [ModelStep], _ changes: [SentChange?], on device: ModelDevice) throws {
+    private func run(_ steps: [ModelStep], _ changes: [SentChange?], on device: ModelDevice) throws
+    {
         guard !steps.isEmpty, !self.fault(10) else { return }
-        self.trace.append("  at once: \(steps.map { "#\($0.step.id.rawValue) \($0.step.operation)" })")
+        self.trace.append(
+            "  at once: \(steps.map { "#\($0.step.id.rawValue) \($0.step.operation)" })")
         guard let new = ModelStep.rearranging(self.server, by: steps) else {
             return self.trace.append("    failed")
         }
         let codes = steps.map {
-            self.isServerOld ? "unsupported" : $0.refusal(from: self.server, to: new, isServerOld: false)
+            self.isServerOld
+                ? "unsupported" : $0.refusal(from: self.server, to: new, isServerOld: false)
         }
         guard codes.allSatisfy({ $0 == nil }) else {
             for case (let step, let code?) in zip(steps, codes) {
@@ -285,7 +295,8 @@ final class ModelWorld {
     private func checkServer() throws {
         try self.audience?.check(self.server)
         // Without birth times, a crash can make a local temporary name look like the user's.
-        guard !self.isServerOld, self.devices.allSatisfy(\.hasBirthTimes), let step = self.performed.last,
+        guard !self.isServerOld, self.devices.allSatisfy(\.hasBirthTimes),
+            let step = self.performed.last,
             let name = step.target?.name, step.changedSide == .remote, name.contains("(moving"),
             name != step.entry.local?.place.name
         else { return }
@@ -305,7 +316,10 @@ final class ModelWorld {
         guard Set(steps.map(\.step.id)).count == steps.count else {
             throw Violation("an entry has two steps")
         }
-        guard device.isWritable || !device.editable.isEmpty || steps.allSatisfy({ $0.changedSide != .remote }) else {
+        guard
+            device.isWritable || !device.editable.isEmpty
+                || steps.allSatisfy({ $0.changedSide != .remote })
+        else {
             throw Violation("\(device.name) writes with read-only access")
         }
         // Any other step below such a move makes it fail, and be planned again.

@@ -10,10 +10,13 @@ struct PlannerSeedTests {
     @Test(.ci) func `devices converge, lose nothing, and show nobody too much`() throws {
         let environment = ProcessInfo.processInfo.environment
         let first = environment["FIRST_SEED"].flatMap { UInt64($0) } ?? 1
-        let count = environment["SEEDS"].flatMap { UInt64($0) } ?? Tier.pick(1_000, ci: 100, long: 50_000)
+        let count =
+            environment["SEEDS"].flatMap { UInt64($0) } ?? Tier.pick(1_000, ci: 100, long: 50_000)
         var reports = 0
         for seed in first..<first + count where reports < Self.maxReports {
-            guard case (let story, let violation?) = try ModelStory.run(seed: seed) else { continue }
+            guard case (let story, let violation?) = try ModelStory.run(seed: seed) else {
+                continue
+            }
             let short = try story.shrunk { try $0.replay()?.kind == violation.kind }
             Issue.record("seed \(seed):\n\(short)\n\n\(try short.replay() ?? violation)")
             reports += 1

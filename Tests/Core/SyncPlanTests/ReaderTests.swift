@@ -6,7 +6,8 @@ import Testing
 struct ReaderTests {
     private func world(_ server: String = "") throws -> (ModelWorld, ann: ModelDevice) {
         let world = try ModelWorld(seed: 1, devices: 1)
-        world.edit(nil, "mkdir a; mkdir a/d; write a/d/x 2; write a/d/y 3; mkdir b; write f 1; \(server)")
+        world.edit(
+            nil, "mkdir a; mkdir a/d; write a/d/x 2; write a/d/y 3; mkdir b; write f 1; \(server)")
         try world.settle()
         (world.performed, world.confirmsAll) = ([], false)
         world.audience = ModelAudience(world.devices[0], world.server)
@@ -27,7 +28,9 @@ struct ReaderTests {
         ("share b ben", ["upload x", "move d"]),
         ("share a ben; share b cat", ["delete x", "move d", "upload x"]),
     ])
-    func `the server's answer decides the order of a move and an edit`(shares: String, order: [String])
+    func `the server's answer decides the order of a move and an edit`(
+        shares: String, order: [String]
+    )
         throws
     {
         let (world, ann) = try self.world(shares)
@@ -54,7 +57,9 @@ struct ReaderTests {
         #expect(world.server.listing() == expected)
     }
 
-    @Test func `an upload is refused if its folder has been shared since the server answered`() throws {
+    @Test func `an upload is refused if its folder has been shared since the server answered`()
+        throws
+    {
         let (world, ann) = try self.world("share b ben")
         world.edit(ann, "mv a/d b/d; write b/d/x 4")
         try world.turn(ann)
@@ -97,7 +102,10 @@ struct ReaderTests {
         world.edit(nil, "write a/d/diary 5")
         world.answer(.confirm, on: ann)
         #expect(try self.sync(world) == [])
-        #expect(ann.questions.flatMap(\.items).map { ann.trees.path(of: $0, on: .remote) } == ["a/d/diary"])
+        #expect(
+            ann.questions.flatMap(\.items).map { ann.trees.path(of: $0, on: .remote) } == [
+                "a/d/diary"
+            ])
     }
 
     @Test(arguments: [("rm a/d/x", 0), ("write a/d/x 4", 1)])
@@ -112,14 +120,23 @@ struct ReaderTests {
     }
 
     @Test(arguments: [
-        "mv a t; mv b a; mv t b", "mv a t; mkdir a; mkdir a/n; mv t a/n/c", "mv a/d t; rm a; mv t a",
-        "mv a/d t; mv a t/a; mv t a", "mv a/d/y a/d/z; mv a/d/x a/d/y; mv f a/d/x",
+        "mv a t; mv b a; mv t b", "mv a t; mkdir a; mkdir a/n; mv t a/n/c",
+        "mv a/d t; rm a; mv t a",
+        "mv a/d t; mv a t/a; mv t a",
     ])
     func `changes that need each other's names are one command`(script: String) throws {
         let (world, ann) = try self.world()
         world.edit(ann, script)
         let plan = try world.turn(ann)
         #expect(!plan.atomic.isEmpty)
+        #expect(world.server.listing() == ann.disk.listing())
+    }
+
+    @Test func `a chain of renames takes two plans`() throws {
+        let (world, ann) = try self.world(
+            (0..<20).map { "write \($0) \(10 + $0)" }.joined(separator: "; "))
+        world.edit(ann, (0..<20).reversed().map { "mv \($0) \($0 + 1)" }.joined(separator: "; "))
+        for _ in 0..<2 { try world.turn(ann) }
         #expect(world.server.listing() == ann.disk.listing())
     }
 

@@ -45,6 +45,16 @@ struct SwapTests {
         #expect(world.server.listing() == ["a=5", "b=1", "c=4", "d=6"])
     }
 
+    @Test func `touching one duplicate and editing the other is no conflict`() throws {
+        let world = try ModelWorld(seed: 1, devices: 1)
+        world.edit(nil, "write a 1; write b 1")
+        try world.settle()
+        world.edit(world.devices[0], "write a 2; touch b")
+        world.edit(nil, "write b 3")
+        try world.settle()
+        #expect(world.server.listing() == ["a=2", "b=3"])
+    }
+
     @Test func `an edit after an unrecorded download conflicts with the earlier content`() throws {
         let world = try ModelWorld(seed: 1, devices: 1)
         let device = world.devices[0]

@@ -102,15 +102,14 @@ final class ShareGroup: Sendable {
             }
             return members.filter { $0.inbox !== inbox }
         }.filter { !$0.inbox.status.hasEnded }
-        let awaited = others.filter { retries || !$0.isStopped }
-        for member in awaited where asks && !member.isStopped && member.unsent?.asOf ?? time < time
-        {
+        for member in others where asks && member.unsent.map({ $0.asOf < time }) ?? retries {
             member.ask(asOf: time)
         }
-        let times = awaited.compactMap(\.unsent?.asOf)
+        let silent = others.filter { $0.unsent == nil }
         return .movesReported(
             others.compactMap(\.moves),
-            asOf: times.count < awaited.count ? nil : times.min() ?? time)
+            asOf: silent.isEmpty ? others.compactMap(\.unsent?.asOf).min() ?? time : nil,
+            isFinal: !retries && others.contains(where: \.isStopped))
     }
 
     /// Whether an agent still protects a content that its source has removed by now.
@@ -122,14 +121,14 @@ final class ShareGroup: Sendable {
     }
 
     /// Returns what each other agent has yet to upload. If any hasn't looked since `time`, asks it
-    /// to, and returns `nil` if the caller `waits`.
-    func unsent(asOf time: Instant, besides inbox: AgentInbox, waits: Bool) -> [Set<Content>]? {
+    /// to, and returns `nil`.
+    func unsent(asOf time: Instant, besides inbox: AgentInbox) -> [Set<Content>]? {
         let late = self.members.withLock { $0 }.filter {
             $0.inbox !== inbox && $0.unsent.map { $0.asOf < time } != false
                 && !$0.inbox.status.hasEnded
         }
         for member in late { member.ask(asOf: time) }
-        guard late.isEmpty || !waits else { return nil }
+        guard late.isEmpty else { return nil }
         return self.members.withLock {
             $0.filter { $0.inbox !== inbox }.compactMap(\.unsent?.contents)
         }

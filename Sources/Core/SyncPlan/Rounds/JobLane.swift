@@ -92,7 +92,7 @@ public enum JobLane: CaseIterable, Sendable {
         let requests = min(max(capacity.requestsInFlight, 2), 4)
         return switch self {
         case .local: (1, 4_096, .max)
-        case .atomic: (1, Planner.maxAtomicSteps, .max)
+        case .atomic: (1, .max, .max)
         case .hash: (2, 1_000, 16 << 20)
         case .hashLarge: (2, 16, 16 << 20)
         // Batches are smaller on a slow connection, since what is saved next waits for one.

@@ -8,6 +8,13 @@ public struct MoveReport: Equatable, Sendable {
     var unhashed: Set<Content> = []
     /// When each content stopped leaving. Another agent may notice its arrival only afterwards.
     var left: [Content: Instant] = [:]
+    /// The leaving contents of the files that are gone from this drive's folder, by their inodes.
+    var missing: [UInt64: Content] = [:]
     /// What has arrived from another drive, and is still protected.
     public var protected: Set<Content> = []
+}
+
+extension MoveReport {
+    /// The report of an agent that has synced nothing yet.
+    public static let empty = MoveReport()
 }

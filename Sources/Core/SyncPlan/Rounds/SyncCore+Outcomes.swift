@@ -6,11 +6,17 @@ extension SyncCore {
         let lane = job.first.flatMap {
             self.schedule.active.removeValue(forKey: $0.intent.entry.id)
         }?.lane
-        guard job.count > 1, lane != .atomic, case .failure(.tooLarge) = job[0].result else {
-            return job.map(Stage.recordOutcome)
+        guard job.count > 1,
+            case .failure(let error) = (job.first { $0.intent.entry.remote != nil } ?? job[0])
+                .result,
+            error == .tooLarge || (lane == .atomic && error.code == "too-many")
+        else { return job.map(Stage.recordOutcome) }
+        // The items of a batch that is too large may get through in smaller ones.
+        if lane == .atomic {
+            self.trees.readers.maxAtomicSteps = job.count / 2
+        } else {
+            self.schedule.maxBatchItems = (job.count + 1) / 2
         }
-        // The files of a batch that a proxy has refused may get through in smaller ones.
-        self.schedule.maxBatchItems = (job.count + 1) / 2
         self.schedule.busy.subtract(job.map(\.intent.entry.id))
         return []
     }
@@ -19,7 +25,9 @@ extension SyncCore {
         let (intent, id) = (ended.intent, ended.intent.entry.id)
         self.schedule.busy.remove(id)
         switch ended.result {
-        case .failure(let error): return self.fail(intent, error, into: &effects)
+        case .failure(let error):
+            self.didNotInstall(intent)
+            return self.fail(intent, error, into: &effects)
         case .success(.hashed(let content)): self.didHash(intent, content)
         case .success(.versions(let versions)): self.trees.didCheckHistory(id, versions: versions)
         case .success(.sent(let stamp)):
@@ -27,6 +35,7 @@ extension SyncCore {
             effects.append(.logSent(intent))
         case .success(.downloaded(let hash)):
             if let install = self.didDownload(intent, hash: hash) { return effects.append(install) }
+            self.didNotInstall(intent)
         }
         self.holds.succeed(id, at: self.now)
     }
@@ -108,6 +117,12 @@ extension SyncCore {
                 || (!entry.isExcluded && self.trees.entry(at: remote.place, on: .local) == nil)
         else { return nil }
         return .install(intent, over: entry, content, version.attributes)
+    }
+
+    /// Records that a download has ended without touching the file, so an edit isn't one of it.
+    func didNotInstall(_ intent: Intent) {
+        guard case .download = intent.operation, intent.entry.incoming == nil else { return }
+        self.trees.update(intent.entry.id) { $0.incoming = nil }
     }
 
     // MARK: Failures

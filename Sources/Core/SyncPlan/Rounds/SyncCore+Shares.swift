@@ -35,7 +35,7 @@ extension SyncCore {
     /// A share's deletions wait until none has come for this long, since they may be the start of
     /// the removal of its folder.
     public static let shareQuietPeriod = Duration.seconds(10)
-    /// How long a change waits for another agent, which a share's owner can keep from answering.
+    /// An agent answers within this time, even if the server doesn't, or its folder has no events.
     static let maxAnswerWait = Duration.seconds(300)
     /// How long a `FolderProbe` can delay a change, since a build may never come to rest.
     private static let maxProbeWait = Duration.seconds(600)
@@ -86,8 +86,7 @@ extension SyncCore {
             self.shares.asked[entry.id]
             ?? (self.options.isContinuous ? self.now : Instant(nanoseconds: 0))
         self.shares.asked[entry.id] = time
-        let waits = !self.options.isContinuous || self.now - time <= Self.maxAnswerWait
-        return .askGroup(intent, asOf: time, waits: waits)
+        return .askGroup(intent, asOf: time)
     }
 
     /// Holds a new folder while it may be a copy of a share whose marker is yet to come: it keeps
@@ -131,6 +130,8 @@ extension SyncCore {
         guard self.options.isInGroup else { return }
         self.updateMoveReport()
         guard !self.folder.isDirty else { return }
+        // Another agent deletes its copy as soon as it has this answer.
+        if !self.shares.moves.protected.isEmpty { effects.append(.commit) }
         let unsent = self.trees.openIDs.compactMap { self.trees[$0] }
             .filter { $0.local?.content != $0.synced?.content }.compactMap(\.local?.content)
         effects.append(
@@ -149,8 +150,9 @@ extension SyncCore {
 // while another device deletes `b`. B's agent sees no new content. If it applied that deletion
 // while A's agent sent the one of `a`, neither drive would have the content. So:
 //
-// 1. A file that the user has written is an *arrival*. It is neither replaced nor deleted until the
-//    other agents have scanned and sent a `MoveReport`, or `maxAnswerWait` has passed.
+// 1. A file is an *arrival* if the user has written it, if the server has changed it, or if another
+//    drive misses its inode. It is neither replaced nor deleted until the other agents have scanned
+//    and sent a `MoveReport`. They do so without the server, so a deletion has no timeout.
 // 2. If a report says that the same content is leaving another drive, it stays protected.
 // 3. The protection ends once that agent has removed the content from the server, and this one has
 //    read its own feed after that.
@@ -167,16 +169,18 @@ extension SyncCore {
         }
     }
 
-    /// The local files that were deleted on the server, if the folder has other agents.
+    /// The local files that were deleted or replaced on the server, if the folder has other agents.
     var remoteDeletions: Set<EntryID> {
         guard self.options.isInGroup else { return [] }
         let entries = self.trees.openIDs.lazy.compactMap { [trees] in trees[$0] }
-        return Set(
-            entries.filter { $0.isDeleted(on: .remote) && $0.local?.content != nil }.map(\.id))
+        let changed = entries.filter {
+            $0.synced != nil && $0.remote?.content != $0.synced?.content
+        }
+        return Set(changed.filter { $0.local?.content != nil }.map(\.id))
     }
 
-    /// Treats files that were deleted on the server as arrivals. If the user moves a folder to
-    /// another drive and back, the scan finds its files untouched, so it reports no arrival.
+    /// Treats those files as arrivals. If the user moves a folder to another drive and back, the
+    /// scan finds its files untouched, so it reports no arrival.
     func noteRemoteDeletions(besides known: Set<EntryID> = []) {
         for id in self.remoteDeletions.subtracting(known) where self.trees.moved.arrivals[id] == nil
         {
@@ -188,20 +192,28 @@ extension SyncCore {
     /// Asks the other agents for reports that are at least as new as the latest unanswered arrival.
     mutating func askAboutMoves(into effects: inout [SyncEffect]) {
         self.shares.feedAsOf = self.round.feedAsOf ?? self.shares.feedAsOf
-        guard self.progress.isPlanFresh else { return }
+        guard self.progress.isPlanFresh, self.options.isInGroup else { return }
         (self.shares.nextQuestion, self.shares.awaitsMoves) = (nil, false)
         let arrivals = self.trees.moved.arrivals.values
-        guard !arrivals.isEmpty else { return }
         let time = self.options.isContinuous ? arrivals.compactMap(\.unansweredSince).max() : nil
         effects.append(.askAboutMoves(asOf: time ?? Instant(nanoseconds: 0)))
     }
 
     /// Advances each arrival by the other agents' reports, and drops those that need no protection.
     ///
-    /// - Parameter time: The time as of which all reports hold, or `nil` if there is none.
+    /// - Parameters:
+    ///   - time: The time as of which all reports hold, or `nil` if there is none.
+    ///   - isFinal: Whether a missing report will never come.
     mutating func reviewArrivals(
-        _ reports: [MoveReport], asOf time: Instant?, into effects: inout [SyncEffect]
+        _ reports: [MoveReport], asOf time: Instant?, isFinal: Bool,
+        into effects: inout [SyncEffect]
     ) {
+        for (inode, content) in reports.flatMap(\.missing) {
+            guard let entry = self.trees.entry(withInode: inode), entry.local?.content == content,
+                self.trees.moved.arrivals[entry.id] == nil
+            else { continue }
+            self.trees.moved.arrivals[entry.id] = .init(content: content)
+        }
         var kept: [EntryID: MovedContents.Arrival] = [:]
         var needsFeed = false
         for (id, var arrival) in self.trees.moved.arrivals {
@@ -222,7 +234,10 @@ extension SyncCore {
                 let isAnswered =
                     time.map { $0 >= since || !self.options.isContinuous } == true
                     && !reports.contains { $0.unhashed.contains(local) }
-                guard isAnswered || self.now - since > Self.maxAnswerWait else {
+                // A share whose state is broken never answers. A replaced content stays as a version.
+                let isLate = isFinal || self.now - since > Self.maxAnswerWait
+                guard isAnswered || (isLate && entry.remote != nil) else {
+                    if isFinal { continue }
                     self.shares.nextQuestion = self.now + Self.askInterval
                     let isBlocked = entry.remote?.content != entry.synced?.content
                     if isBlocked || !self.options.isContinuous { self.shares.awaitsMoves = true }
@@ -256,6 +271,14 @@ extension SyncCore {
             leaving: stillOnServer(sources.certain), unhashed: stillOnServer(sources.unhashed),
             left: old.left.filter { self.now - $0.value <= Self.maxAnswerWait },
             protected: Set(self.trees.moved.arrivals.values.compactMap(\.content)))
+        // An approved deletion has lost its inode.
+        new.missing = old.missing.filter { new.leaving.contains($0.value) }
+        for case let entry? in self.trees.openIDs.map({ self.trees[$0] }) where entry.local == nil {
+            guard let stamp = entry.localStamp, let content = entry.synced?.content,
+                new.leaving.contains(content)
+            else { continue }
+            new.missing[stamp.inode] = content
+        }
         for content in old.leaving.subtracting(new.leaving) { new.left[content] = self.now }
         self.shares.moves = new
     }

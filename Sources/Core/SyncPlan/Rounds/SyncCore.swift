@@ -35,7 +35,7 @@ public struct SyncCore {
         indirect case recordOutcome(SyncRound.Ended)
         case holdOverQuota, recover, recordAgreements, applyFeed
         case flush(ArraySlice<EntryID>)
-        case scan, scanEvents, commit
+        case scan, askAboutMoves, answerGroup, commit
         case reviewScan(ScanResult)
         case awaitQuiet([EntryID])
         case adoptPrefixes, reviewTransfers, maintain, approveDeletions, plan
@@ -106,10 +106,10 @@ public struct SyncCore {
         self.now = now
         switch input {
         case .roundBegan(let round): self.begin(round, into: &effects)
-        case .eventsArrived:
-            // Before the first round, everything is marked anyway.
-            guard !self.trees.isNew else { return }
-            self.runNext((self.schedule.isFirstRound ? [.recover] : []) + [.scanEvents, .commit])
+        case .stalled(let askedAt):
+            self.round = SyncRound(askedAt: askedAt)
+            let stages: [Stage] = [.scan, .askAboutMoves, .answerGroup, .commit]
+            self.runNext((self.schedule.isFirstRound ? [.recover] : []) + stages)
         case .revoked:
             guard !self.trees.position.cursor.isEmpty else { return }
             effects += [.mark(.subtree(.root)), .scan]
@@ -126,14 +126,16 @@ public struct SyncCore {
             self.holds.succeed(intent.entry.id, at: now)
         case .prepared(let intent): self.record(intent)
         case .failed(let id, let error): self.fail(id, error, into: &effects)
-        case .installFailed(let intent, let error): self.fail(intent, error, into: &effects)
+        case .installFailed(let intent, let error):
+            if error == .changed || error == .inUse { self.didNotInstall(intent) }
+            self.fail(intent, error, into: &effects)
         case .trashReviewed(let retries, let hasQuestions):
             for id in retries { self.holds.hold(id, until: now) }
             if hasQuestions { self.schedule.isOutdated = true }
         case .probedUnscanned(let probe): self.didProbeUnscanned(probe)
         case .probedNewFolder(let intent, let probe): self.didProbe(intent, probe, into: &effects)
-        case .movesReported(let reports, let time):
-            self.reviewArrivals(reports, asOf: time, into: &effects)
+        case .movesReported(let reports, let time, let isFinal):
+            self.reviewArrivals(reports, asOf: time, isFinal: isFinal, into: &effects)
         case .groupAnswered(let intent, let unsent):
             self.didAsk(about: intent, unsent, into: &effects)
         }
@@ -167,7 +169,12 @@ public struct SyncCore {
         case .recordAgreements: Planner.recordAgreements(in: self.trees)
         case .applyFeed: if let feed = self.round.feed { self.apply(feed, into: &effects) }
         case .scan: self.scan(into: &effects)
-        case .scanEvents: effects += [.mark(.events), .scan]
+        case .askAboutMoves:
+            self.progress.isPlanFresh = true
+            self.askAboutMoves(into: &effects)
+        case .answerGroup:
+            self.trees.moved = self.trees.moved.reviewed(in: self.trees)
+            self.publishUnsent(into: &effects)
         case .commit: effects.append(.commit)
         case .reviewScan(let scan): self.review(scan, into: &effects)
         case .awaitQuiet(let ids): _ = self.isQuiet(orHolds: ids)

@@ -55,7 +55,7 @@ public enum SyncEffect {
     /// The answer is `probedNewFolder` or `failed`.
     case probeNewFolder(Intent)
     /// Asks the other agents what they have yet to upload. The answer is `groupAnswered`.
-    case askGroup(Intent, asOf: Instant, waits: Bool)
+    case askGroup(Intent, asOf: Instant)
     case publishUnsent(Set<Content>, MoveReport, asOf: Instant)
     /// The answer is `movesReported`, and another round follows if it changes.
     case askAboutMoves(asOf: Instant)
@@ -97,7 +97,9 @@ public struct Intent: Sendable {
     public var sizeBytes: UInt64 { self.operation.sizeBytes(of: self.entry) }
 
     /// Whether the file must be read from the disk itself, and not from a cache.
-    public var bypassesCache: Bool { self.entry.recheck == .requested }
+    public var bypassesCache: Bool {
+        self.entry.recheck == .requested && self.entry.local?.content?.isLink == false
+    }
 
     /// Whether it uploads or downloads content.
     public var isTransfer: Bool {

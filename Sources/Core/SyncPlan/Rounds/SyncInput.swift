@@ -3,9 +3,10 @@ import Primitives
 /// An input of a `SyncCore`.
 public enum SyncInput {
     case roundBegan(SyncRound)
-    /// The folder has changed, but no round can begin, because the server doesn't answer. Scanning
-    /// each step shows what the end state can't: that a file was saved, and then renamed.
-    case eventsArrived
+    /// No round can begin, because the server doesn't answer, but the folder has changed or another
+    /// agent has asked. Scanning each step shows what the end state can't: that a file was saved,
+    /// and then renamed.
+    case stalled(askedAt: Instant?)
     /// The server has marked the share as revoked.
     case revoked
     /// All effects so far have been performed, so the next stage may run.
@@ -26,8 +27,9 @@ public enum SyncInput {
     case probedNewFolder(Intent, FolderProbe?)
     /// What each other agent has yet to upload, or `nil` if one hasn't answered.
     case groupAnswered(Intent, unsent: [Set<Content>]?)
-    /// The other agents' reports, and the time that all cover, or `nil` if one is missing.
-    case movesReported([MoveReport], asOf: Instant?)
+    /// The other agents' reports, and the time that all cover, or `nil` if one is missing. That
+    /// `isFinal` if its agent has stopped in a single pass.
+    case movesReported([MoveReport], asOf: Instant?, isFinal: Bool)
 }
 
 /// What has happened since the previous round.

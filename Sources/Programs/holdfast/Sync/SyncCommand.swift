@@ -55,9 +55,9 @@ struct SyncCommand {
         Verb("resume", "[FOLDER]") { try await Self($0).setPaused(false) },
         Verb(
             "confirm", "[ID|PATH] [--upload] [--quiet]",
-            help: "ID: let held changes through; --upload PATH sends formerly ignored files"
+            help: "let the held changes of one question through"
         ) { try await Self($0).confirm() },
-        Verb("restore", "[ID|PATH] [--quiet]", help: "ID: undo held deletions, or a held move") {
+        Verb("restore", "[ID|PATH] [--quiet]", help: "undo held deletions, or a held move") {
             try await Self($0).answer(.restore)
         },
         Verb("dismiss", "[FOLDER] [--quiet]") { try await Self($0).dismiss() },
@@ -98,7 +98,8 @@ struct SyncCommand {
 
         Deleting more than 1,000 items, or more than half of the folder, is held until
         you run sync confirm or sync restore. Each such question has an ID, which sync
-        status shows with its items. sync dismiss removes the notices about files.
+        status shows with its items. sync confirm --upload PATH sends formerly ignored
+        files, and sync dismiss removes the notices about files.
 
         What sync deletes or replaces on this device is kept for 7 days:
           sync trash [list] [PATH] [--json]  list time, size, ID and path
@@ -185,7 +186,7 @@ struct SyncCommand {
         defer { display.end() }
         var pollsLeft = Self.maxPollsAfterPass
         while report.state.isBusy, pollsLeft > 0 {
-            if report.isPassComplete == true { pollsLeft -= 1 }
+            if report.reply?.isPassComplete == true { pollsLeft -= 1 }
             display.show(report)
             do { try await environment.loops[0].sleep(for: .milliseconds(100)) } catch {}
             report = try await control.send(.status) ?? report.withoutAgent(isPaused: false)
@@ -240,7 +241,7 @@ struct SyncCommand {
             return false
         }
         let report = try await self.report(of: folder, .state(folder.relativePath(path)))
-        let file = report.file ?? FileState(.unknown, reason: report.headline)
+        let file = report.reply?.file ?? FileState(.unknown, reason: report.headline)
         guard file.state != .missing else { throw FileClientError.noSuchFile(path: path) }
         let status = ListedRows.write([file], self.options, json: \.self) {
             ["\(path): \($0.state.rawValue)" + ($0.reason.map { ": " + $0 } ?? "")]
@@ -257,7 +258,7 @@ struct SyncCommand {
         do {
             let control = SyncControl(folder, self.registry)
             var report = try await control.send(request, timeout: Self.statusTimeout) ?? last
-            report.isPassComplete = nil
+            if request == .status { report.reply = nil }
             return report
         } catch {
             last.state = .error

@@ -80,13 +80,13 @@ final class SyncProcess: Sendable {
             } else {
                 self.state.withLock { $0.agent }?.submit(request)
             }
-            var report = self.report
-            if report.state.isBusy {
-                report.isPassComplete = self.state.withLock { $0.agent }?.isPassComplete
+            var (report, reply) = (self.report, SyncReport.Reply())
+            let agent = self.state.withLock { $0.agent }
+            if report.state.isBusy { reply.isPassComplete = agent?.isPassComplete }
+            if case .state(let path) = request {
+                reply.file = await agent?.state(of: path, on: self.environment.loops[0])
             }
-            if case .state(let path) = request, let agent = self.state.withLock({ $0.agent }) {
-                report.file = await agent.state(of: path, on: self.environment.loops[0])
-            }
+            report.reply = reply
             return report
         }
         monitor.cancel()

@@ -211,7 +211,7 @@ struct SyncedOperand {
         while true {
             let request = SyncControl.Request.state(self.folder.relativePath(self.path))
             guard let report = try await control.send(request, timeout: Self.agentTimeout),
-                let file = report.file
+                let file = report.reply?.file
             else { return false }
             switch file.state {
             case .upToDate, .conflict: return report.state == .upToDate

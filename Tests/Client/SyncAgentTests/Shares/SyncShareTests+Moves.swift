@@ -50,6 +50,41 @@ extension SyncShareTests {
         }
     }
 
+    @Test(.ci, arguments: [false, true])
+    func `a folder that moves out and back keeps its files while the share can't sync`(
+        isReplaced: Bool
+    ) throws {
+        try self.run { story, owner in
+            let (inside, outside) = (Array("\(Self.share)/sub".utf8), Array("sub".utf8))
+            await story.sync()
+            try story.tree.rename(inside, to: outside)
+            story.options.includesShares = false
+            await story.sync()
+            story.options.includesShares = true
+            try story.tree.rename(outside, to: inside)
+            // A file in place of its state keeps the share's agent from starting.
+            let state = "\(Self.share)/.holdfast/state"
+            try story.rename(state, to: state + "-aside")
+            try story.write(state, "")
+            let agent = story.startAgent()
+            if isReplaced {
+                try await owner.send("PUT", "content/ben/Plans/sub/b", "other")
+            } else {
+                let folder = try await owner.send("GET", "files?path=ben/Plans/sub")
+                try await owner.send("DELETE", "files/" + #require(folder.document?["id"]?.text))
+            }
+            try await story.pause(.seconds(700))
+            try story.remove(state)
+            try story.rename(state + "-aside", to: state)
+            try await story.pause(.seconds(60))
+            #expect(agent.status.state == .upToDate)
+            let folder = "\(Self.share)/sub"
+            #expect(
+                try story.listing(folder).map { try story.read("\(folder)/\($0)") }.contains(
+                    "sub/b"))
+        }
+    }
+
     @Test func `a moved file survives another device's move back`() throws {
         try self.run { story, owner in
             let agent = story.startAgent()

@@ -120,7 +120,7 @@ final class CoreScript {
             return .scanned(ScanResult())
         case .commit: try self.trees.commit()
         case .prepare(let intent): return .prepared(intent)
-        case .askGroup(let intent, _, _): return .groupAnswered(intent, unsent: self.unsent)
+        case .askGroup(let intent, _): return .groupAnswered(intent, unsent: self.unsent)
         case .start(let lane, let intents):
             self.lane = lane
             self.started = intents

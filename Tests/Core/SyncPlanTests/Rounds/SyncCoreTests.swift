@@ -50,6 +50,16 @@ struct SyncCoreTests {
         #expect(effects == (isEdited ? "scan commit" : "install scan commit"))
     }
 
+    @Test func `an edit during a download is no conflict once the server has gone back`() throws {
+        let script = try CoreScript().synced()
+        try script.round(SyncRound(feed: script.feed(2)))
+        try script.edit(to: 3)
+        try script.finish(.success(.downloaded(hash: [2])))
+        try script.round(SyncRound(feed: script.feed(1)), after: .seconds(1))
+        try script.finish(.success(.hashed(CoreScript.content(3))))
+        #expect(script.started.map(\.operation) == [.upload])
+    }
+
     @Test func `a confirmation comes before whatever its round installs or finds`() throws {
         let script = try CoreScript()
         try script.round(SyncRound(feed: script.feed(1)))
@@ -124,7 +134,8 @@ struct SyncCoreTests {
     ) throws {
         let script = try CoreScript().synced()
         let stamp = LocalStamp(inode: 7, created: 1, modified: 0, changed: 2)
-        let item = LocalItem(stamp: stamp, content: Content(hash: nil, sizeBytes: 1), wasWritten: wasWritten)
+        let item = LocalItem(
+            stamp: stamp, content: Content(hash: nil, sizeBytes: 1), wasWritten: wasWritten)
         script.observations = [.found(item, at: Place(.root, "a"), as: script.entry)]
         try script.round()
         try script.round(after: .seconds(1))
