@@ -34,6 +34,6 @@ struct FolderMonitor: Sendable {
         guard await self.setup.environment.blocking(.metadata, { tree.isInPlace() }) else {
             return inbox.post { $0.events = [.overflow] }
         }
-        if inbox.isWaitingForServer { await self.engine.scan(for: inbox) }
+        await self.engine.scan(for: inbox, on: self.setup.loop)
     }
 }

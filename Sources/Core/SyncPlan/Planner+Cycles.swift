@@ -37,7 +37,7 @@ extension Planner {
         for cycle in Self.cycles(draft.waits) {
             if let holder = cycle.first(where: { $0.dependency == .name(.local) })?.target {
                 asides += self.moveAside(holder, on: .local).map { [$0] } ?? []
-            } else if let record = cycle.lazy.compactMap({ self.overrule($0.id) }).first {
+            } else if let record = self.overruleMove(in: cycle) {
                 self.add(.record(record), about: cycle[0].id, to: &draft)
             } else {
                 switch self.group(around: cycle[0].id) {
@@ -135,6 +135,17 @@ extension Planner {
             if let record = self.overrule(id) { self.add(.record(record), about: id, to: &draft) }
         case .nothing, .run, .readOnly: break
         }
+    }
+
+    private func overruleMove(in cycle: [Draft.Wait]) -> Record? {
+        // An excluded folder waits for nothing, and so is in no cycle.
+        let inverted = cycle.lazy.flatMap { wait in
+            self.trees.ancestry(of: wait.id, on: .local).filter {
+                self.trees[$0]?.isExcluded == true
+                    && self.trees.ancestry(of: $0, on: .remote).contains(wait.id)
+            }
+        }
+        return (cycle.map(\.id) + inverted).lazy.compactMap(self.overrule).first
     }
 
     /// Makes an entry's local place count as a move of the user that crosses the one on the server.

@@ -79,7 +79,7 @@ final class ModelDevice {
             found[id] = (TreeNode(place, content: content, attributes: item.attributes), stamp)
         }
         self.trees.walk(.root, on: .local) { entry in
-            if found[entry.id]?.node != entry.local {
+            if found[entry.id]?.node.place != entry.local?.place {
                 self.trees.update(entry.id) { $0.local = nil }
             }
             return true
