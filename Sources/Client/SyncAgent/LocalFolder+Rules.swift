@@ -20,7 +20,7 @@ extension LocalFolder {
         do { if let source { new = try self.tree.ignoreRules(at: source) } } catch {}
         let record = FormerRules.Record(
             before: self.trees.folderRules(of: id, on: .local),
-            after: self.trees.folderRules(of: id, on: .local, with: new),
+            after: self.trees.folderRules(of: id, on: .local, with: [id: new]),
             mayHide: source != nil && self.mayHideEdits(entry, in: id))
         try self.former.append(record, at: FormerRules.prefix(folder))
         self.unscanned.append(Place(id, SyncRules.ignoreFile))

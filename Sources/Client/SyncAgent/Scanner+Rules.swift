@@ -21,10 +21,18 @@ extension Scanner {
 
         // The state of the current scan.
         var newFolders: Set<EntryID> = []
+        /// The ignore files that have changed, as they were. If a checkout adds `*.log` above and
+        /// `!a.log` below, `a.log` was never ignored, although the scan reads one file at a time.
+        var oldFiles: [EntryID: IgnoreRules] = [:]
         /// Where the missing folders were.
         var lastPlaces: [EntryID: Place] = [:]
         /// The rules of all origins by inode, or under 0 if inodes mean nothing.
         var origins: [UInt64: [FolderRules]]?
+
+        mutating func endScan() {
+            self = Rules(
+                unread: self.unread, outerFile: self.outerFile, isPruneDue: self.isPruneDue)
+        }
     }
 
     /// Reads a folder's ignore file, if the scan covers it. Returns whether anything has changed,
@@ -49,7 +57,8 @@ extension Scanner {
         self.rules.unread[id] = problem
         if id == .root { self.shares?.wakeAgents() }
         guard new != old else { return true }
-        let before = self.trees.folderRules(of: id, on: .local)
+        self.rules.oldFiles[id] = self.rules.oldFiles[id] ?? old
+        let before = self.trees.folderRules(of: id, on: .local, with: self.rules.oldFiles)
         self.folder.report(.rulesChanged(new, in: id))
         if !self.trees.isNew, !self.rules.newFolders.contains(id) {
             self.didChangeRules(of: id, at: path, before)

@@ -148,7 +148,7 @@ final class Scanner {
         self.noteUnreadable()
         if exchange(&self.mayHaveMisplaced, with: false) { self.findMisplaced() }
         (self.missingFolders, self.written, self.replacedInodes) = ([:], [:], [])
-        (self.rules.newFolders, self.rules.lastPlaces, self.rules.origins) = ([], [:], nil)
+        self.rules.endScan()
         // What is left stays marked, so that `isDirty` shows that the scan is incomplete.
         for (id, scope) in self.work + Self.ordered(self.stalled) + (self.undecided ?? [])
         where id == .root || self.trees.path(of: id, on: .local) != nil {

@@ -18,20 +18,20 @@ extension SyncTrees {
         folder == .root ? self.rules.ignored : self.ignoreFiles.nested[folder] ?? .empty
     }
 
-    /// Returns the rules for a folder's items, or what they would be with another file in it.
-    public func folderRules(of folder: EntryID, on side: Side, with file: IgnoreRules? = nil)
-        -> FolderRules
-    {
-        self.folderRules(of: folder, with: file) { self[$0]?[side]?.place }
+    /// Returns the rules for a folder's items, or what they would be with these ignore files.
+    public func folderRules(
+        of folder: EntryID, on side: Side, with files: [EntryID: IgnoreRules] = [:]
+    ) -> FolderRules {
+        self.folderRules(of: folder, with: files) { self[$0]?[side]?.place }
     }
 
     /// Like `folderRules(of:on:with:)`, where `place` says where each folder is.
     public func folderRules(
-        of folder: EntryID, with file: IgnoreRules? = nil, place: (EntryID) -> Place?
+        of folder: EntryID, with files: [EntryID: IgnoreRules] = [:], place: (EntryID) -> Place?
     ) -> FolderRules {
         var (layers, lead, id) = ([FolderRules.Layer](), [UInt8](), folder)
         for _ in 0..<Self.maxDepth {
-            let rules = (id == folder ? file : nil) ?? self.ignoreFile(of: id)
+            let rules = files[id] ?? self.ignoreFile(of: id)
             let isTop = id == .root && self.outerRules == nil
             if !rules.isEmpty { layers.append(.init(isTop ? .top : .nested, rules, lead: lead)) }
             guard id != .root else { break }

@@ -103,6 +103,17 @@ struct IgnoreTests {
         }
     }
 
+    @Test func `a pattern that arrives together with its exception asks nothing`() throws {
+        try SyncStory.run { story in
+            try story.save(["p/a": ""])
+            await story.sync()
+            try story.save([
+                ".holdfastignore": "*.log", "p/.holdfastignore": "!a.log", "p/a.log": "",
+            ])
+            #expect(await story.sync() == [])
+        }
+    }
+
     @Test func `an answer covers only the items that were shown`() throws {
         try SyncStory.run { story in
             try story.save([".holdfastignore": "*.key", "a.key": ""])
