@@ -40,7 +40,7 @@ struct FormerRulesFile {
     var rules = FormerRules()
     var origins: [Origin: OriginRules] = [:] { didSet { self.rules.isUnsaved = true } }
     /// The numbers of the stored texts. Many records have the same one.
-    private var texts: [IgnoreRules: Int] = [:]
+    private var texts: [[UInt8]: Int] = [:]
     private let file: JSONFile<Line>
 
     /// - Parameter isOwn: `false` to only read the file of another agent, which may be running.
@@ -68,7 +68,7 @@ struct FormerRulesFile {
                 line.prefix ?? "", line.hexPatterns.flatMap { Hex.decode($0) }
             )
             if let number = line.text, case let rules = IgnoreRules(patterns ?? []) {
-                (texts[number], self.texts[rules]) = (rules, number)
+                (texts[number], self.texts[rules.text]) = (rules, number)
             } else if let before = line.before, let inode = line.inode.flatMap({ UInt64($0) }) {
                 self.origins[Origin(path: prefix, inode: inode)] = (
                     decode(before), line.missingSince
@@ -148,8 +148,8 @@ struct FormerRulesFile {
     /// Returns the layers, and adds a line for each text that has none yet.
     private mutating func encode(_ rules: FolderRules, into lines: inout [Line]) -> [Layer] {
         rules.layers.map { layer in
-            let number = self.texts[layer.rules] ?? self.texts.count
-            if self.texts.updateValue(number, forKey: layer.rules) == nil {
+            let number = self.texts[layer.rules.text] ?? self.texts.count
+            if self.texts.updateValue(number, forKey: layer.rules.text) == nil {
                 lines.append(Line(text: number, hexPatterns: Hex.encode(layer.rules.text)))
             }
             return Layer(kind: layer.kind, text: number, lead: String(repairing: layer.lead))

@@ -5,9 +5,9 @@ import Primitives
 /// They nest as in git: each file's patterns are relative to its own folder, and the deepest file
 /// with a matching pattern decides. The default patterns come last. An ignored folder isn't looked
 /// into, so nothing below it can be included again.
-public struct FolderRules: Hashable, Sendable {
+public struct FolderRules: Equatable, Sendable {
     /// One ignore file.
-    public struct Layer: Hashable, Sendable {
+    public struct Layer: Equatable, Sendable {
         /// Raw values are stored, and never change.
         public enum Kind: String, Codable, Sendable {
             case top, nested

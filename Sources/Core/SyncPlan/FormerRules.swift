@@ -50,7 +50,7 @@ public struct FormerRules: Equatable, Sendable {
         }
     }
 
-    /// By folder, oldest first. It does no harm to record a change that then fails.
+    /// The records of each folder, oldest first. One for a change that then fails does no harm.
     public private(set) var records: [Prefix: [Record]] = [:]
     /// Whether the records differ from the stored ones.
     public var isUnsaved = false

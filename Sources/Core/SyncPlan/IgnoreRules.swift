@@ -5,7 +5,7 @@ import Primitives
 /// As in git, patterns match bytes and are case-sensitive, the last matching pattern decides, and a
 /// malformed pattern matches nothing. Other users write the patterns and the paths, so matching
 /// has a budget.
-public struct IgnoreRules: Sendable, Hashable {
+public struct IgnoreRules: Sendable, Equatable {
     /// Only this much of an ignore file is used.
     public static let maxTextBytes = 32 << 10
     /// The steps for one path. An ordinary pattern takes two or three.
@@ -61,7 +61,6 @@ public struct IgnoreRules: Sendable, Hashable {
     public var isEmpty: Bool { self.rules.isEmpty }
 
     public static func == (a: Self, b: Self) -> Bool { a.text == b.text }
-    public func hash(into hasher: inout Hasher) { hasher.combine(self.text) }
 
     /// Creates rules that match these names in their folder, or everything if those are too many.
     public init(names: [[UInt8]]) {

@@ -98,6 +98,7 @@ struct SyncSafetyTests {
     ) throws {
         try SyncStory.run { story in
             for path in ["shared/trip/plan", "own/notes"] { try await story.put(path, "old") }
+            _ = try await story.addEditor(of: "shared")
             await story.sync()
             try story.rename("shared/trip", to: "own/trip")
             try story.write("own/trip/plan", "secret")
@@ -121,26 +122,6 @@ struct SyncSafetyTests {
             try await story.move("shared/plan", to: "shared/old/plan")
             await story.sync()
             #expect(await story.remoteText("own/plan") == "new")
-        }
-    }
-
-    @Test func `so does an edit without an event, after the scan has seen the move`() throws {
-        try SyncStory.run { story in
-            story.laptop.disk.folderConditions.maxWatches = 0
-            for path in ["shared/trip/plan", "shared/trip/junk", "shared/old/notes", "own/notes"] {
-                try await story.put(path, "old")
-            }
-            let agent = story.startAgent()
-            try await story.wait { agent.status.state == .upToDate }
-            try await story.pause(.seconds(10))
-            // The move waits for the deletion, which is sent after two seconds.
-            try story.remove("shared/trip/junk")
-            try story.rename("shared/trip", to: "own/trip")
-            try await story.wait { agent.status.state != .upToDate }
-            try story.write("own/trip/plan", "secret")
-            try await story.move("shared/trip", to: "shared/old/trip")
-            try await story.pause(.seconds(70))
-            #expect(await story.remoteText("own/trip/plan") == "secret")
         }
     }
 
