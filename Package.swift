@@ -501,7 +501,7 @@ let package = Package(
             path: "Tests/Core/SigningTests"),
         .testTarget(
             name: "SyncPlanTests",
-            dependencies: ["OrderedStorage", "Primitives", "SyncPlan", "TestSupport"],
+            dependencies: ["OrderedStorage", "Primitives", "SyncPlan", "TestSupport", "Wire"],
             path: "Tests/Core/SyncPlanTests"),
         .testTarget(
             name: "CompressionTests", dependencies: ["Compression", "Primitives"],

@@ -5,7 +5,7 @@
 /// photo. So a content that exactly one file has lost, and exactly one has gained, takes its entry
 /// along. Only if the first file's name has a content that no file has lost is that a save, which
 /// keeps the entry.
-struct HashedMoves {
+@_spi(Testing) public struct HashedMoves {
     private let trees: SyncTrees
     /// The files that have lost each synced content, or may have, and those that now have one.
     private var lost: [Content: [SyncEntry]] = [:]
@@ -17,7 +17,7 @@ struct HashedMoves {
     private var isUndecided = false
 
     /// - Parameter isStuck: Returns whether a file can't be hashed, so that nothing waits for it.
-    init(in trees: SyncTrees, busy: Set<EntryID>, isStuck: (EntryID) -> Bool) {
+    public init(in trees: SyncTrees, busy: Set<EntryID>, isStuck: (EntryID) -> Bool) {
         self.trees = trees
         var unhashedSizes: Set<UInt64> = []
         for id in trees.openIDs {
@@ -64,8 +64,8 @@ struct HashedMoves {
         self.moves.sort { $0.file.id < $1.file.id }
     }
 
-    /// The missing files that have moved, or may have.
-    fileprivate var sources: Set<EntryID> {
+    /// The missing files that have moved, or may have, so that their deletion must not be approved.
+    public var sources: Set<EntryID> {
         self.undecided.union(self.moves.compactMap(\.owner?.id))
     }
 
@@ -99,14 +99,5 @@ struct HashedMoves {
                 }
             }
         }
-    }
-}
-
-extension SyncTrees {
-    /// Returns the missing files whose deletion must not be approved yet; see `HashedMoves`.
-    @_spi(Testing) public func possiblyMovedFiles(busy: Set<EntryID>, isStuck: (EntryID) -> Bool)
-        -> Set<EntryID>
-    {
-        HashedMoves(in: self, busy: busy, isStuck: isStuck).sources
     }
 }

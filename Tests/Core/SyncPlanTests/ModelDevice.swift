@@ -24,7 +24,7 @@ final class ModelDevice {
     private(set) var trees: SyncTrees
     /// The uploads that the server has applied, and whose responses are still on their way.
     var responses: [(id: EntryID, change: SentChange, stamp: RemoteStamp)] = []
-    private let store = MemoryStore(families: SyncTrees.storeOptions.families, isLogged: true)
+    let store = MemoryStore(families: SyncTrees.storeOptions.families, isLogged: true)
     /// The states of the server that the change feed has reported. A cursor is an index.
     private var snapshots = [ModelTree()]
 

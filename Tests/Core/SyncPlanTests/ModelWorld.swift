@@ -141,7 +141,9 @@ final class ModelWorld {
         let moved =
             device.hasBirthTimes
             ? []
-            : trees.possiblyMovedFiles(busy: busy.union(device.responses.map(\.id))) { _ in false }
+            : HashedMoves(
+                in: trees, busy: busy.union(device.responses.map(\.id)), isStuck: { _ in false }
+            ).sources
         for id in trees.openIDs where trees[id]?.awaitsApproval == true && !self.fault(20) {
             if !moved.contains(id) { trees.approveDeletion(id) }
         }

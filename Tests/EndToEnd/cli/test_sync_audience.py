@@ -2,12 +2,16 @@
 
 import contextlib
 import os
+import shutil
+import subprocess
 import threading
 import time
 
 import pytest
+import requests
 
-from cli.sync_device import remote_paths
+from cli.shell import FAILED, USAGE
+from cli.sync_device import remote_file, remote_paths
 from support.cluster import wait_for
 
 
@@ -74,3 +78,58 @@ def test_an_upload_stops_when_its_file_is_taken_out_of_the_share(undo, laptop, b
         laptop.sync()
     assert seen == {("notes", 3)}
     assert ("video" in remote_paths(laptop)) if undo == "move" else time.monotonic() - began < 2.5
+
+
+def link_to(laptop, path):
+    """Returns a function that downloads the file behind a new public link."""
+    url = laptop.run("link", laptop / path).stdout.split()[0]
+    return lambda: requests.get(f"{url}?download", timeout=30).text
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("renames", [[(2, 3), (1, 2), (0, 1)], [(0, 9), (1, 0), (2, 1), (9, 2)]], ids=["chain", "cycle"])
+def test_a_link_stays_with_its_photo_when_an_album_is_renumbered(renames, laptop):
+    laptop.save({f"album/{number}.jpg": f"photo {number}" for number in range(3)})
+    laptop.start()
+    read = link_to(laptop, "album/1.jpg")
+    for old, new in renames:
+        (laptop / f"album/{old}.jpg").rename(laptop / f"album/{new}.jpg")
+    laptop.sync()
+    assert read() == "photo 1"
+    assert "moving" not in laptop.log and "uploaded" not in laptop.log.split("up to date", 1)[-1]
+
+
+def test_each_question_needs_its_own_answer(laptop, bob):
+    laptop.save({f"photos/{number}": str(number) for number in range(12)})
+    laptop.sync()
+    laptop.sync("--exclude", "trip/passport")
+    (laptop / "trip").rename(laptop / "shared/trip")
+    shutil.rmtree(laptop / "photos")
+    with watched(bob) as seen:
+        laptop.sync(status=FAILED)
+        deletions, move = laptop.status["questions"]
+        assert (deletions["kind"], deletions["items"], deletions["itemCount"]) == ("deletions", ["photos"], 13)
+        assert (move["kind"], move["path"], move["items"]) == ("move", "shared/trip", ["trip/passport"])
+        assert move["id"] in laptop.stderr(FAILED, "sync", "confirm")
+        assert remote_paths(laptop) == {"shared/notes", "trip/passport", "trip/plan"}
+        assert "name the ID" in laptop.stderr(USAGE, "sync", "confirm")
+        assert "neither an open question" in laptop.stderr(USAGE, "sync", "confirm", deletions["id"])
+        laptop.run("sync", "restore", move["id"])
+    assert seen <= {("notes", 3)}
+    assert laptop.files == {"shared/notes": "old", "trip/plan": "plan"}
+
+
+def test_an_edit_is_sent_after_the_folder_above_was_replaced_by_a_copy(laptop):
+    data, old = laptop.home / "data", laptop.home / "old"
+    (data / "documents").mkdir(parents=True)
+    laptop.folder, laptop.remote = data / "documents", laptop.remote + "-documents"
+    laptop.save({"plan": "first"})
+    laptop.run("sync", "remove", "folder")
+    (laptop.home / "folder").rename(laptop.home / "unused")
+    (laptop.home / "folder").symlink_to(laptop.folder)
+    laptop.start()
+    data.rename(old)
+    subprocess.run(["cp", "-a", old, data], check=True)
+    laptop.save({"plan": "a second draft"})
+    wait_for("the edit is on the server", lambda: any(
+        remote_file(laptop, path)["size"] == len("a second draft") for path in remote_paths(laptop)))

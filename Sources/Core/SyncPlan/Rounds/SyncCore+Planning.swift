@@ -56,7 +56,7 @@ extension SyncCore {
         let moved =
             self.options.trustsInodes || ids.isEmpty
             ? []
-            : self.trees.possiblyMovedFiles(busy: self.schedule.busy, isStuck: self.isStuck)
+            : HashedMoves(in: self.trees, busy: self.schedule.busy, isStuck: self.isStuck).sources
         return ids.filter { id in
             guard self.trees[id]?.awaitsApproval == true, packed[id] != false, !moved.contains(id)
             else { return false }

@@ -234,7 +234,7 @@ extension SyncCore {
                 let isAnswered =
                     time.map { $0 >= since || !self.options.isContinuous } == true
                     && !reports.contains { $0.unhashed.contains(local) }
-                // A share whose state is broken never answers. A replaced content stays as a version.
+                // An agent whose state is broken never answers. What is replaced stays a version.
                 let isLate = isFinal || self.now - since > Self.maxAnswerWait
                 guard isAnswered || (isLate && entry.remote != nil) else {
                     if isFinal { continue }
