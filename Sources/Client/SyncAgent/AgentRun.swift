@@ -145,7 +145,10 @@ final class AgentRun {
     private func pull(
         for arrivals: inout InboxContents, _ group: inout DiscardingTaskGroup
     ) async throws(SyncError) -> RemoteChanges {
-        let results = arrivals.results
+        let (results, inbox) = (arrivals.results, self.setup.inbox)
+        // If the server doesn't answer, `FolderMonitor` must find the events.
+        inbox.post { $0.events = exchange(&arrivals.events, with: []) + $0.events }
+        defer { inbox.post { arrivals.events = exchange(&$0.events, with: []) } }
         // The rounds read `self.feed` meanwhile.
         var feed = self.feed
         self.setup.inbox.isWaitingForServer = true

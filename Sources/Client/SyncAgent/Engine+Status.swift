@@ -58,7 +58,7 @@ extension Engine {
         return SyncStatus.Question(
             id: question.id, kind: question.kind, path: self.core.path(of: question.subject),
             items: paths + question.paths.prefix(SyncStatus.maxListed),
-            itemCount: all.count + question.paths.count)
+            itemCount: all.count + question.paths.count, canBeRestored: question.canBeRestored)
     }
 
     private func addProblem(_ path: @autoclosure () -> String, _ error: ItemError) {

@@ -144,9 +144,12 @@ final class Engine {
 
     /// Brings the local tree up to date while no round can begin, and answers the other agents.
     func scan(_ events: [FolderEvent], askedAt: Instant?) {
-        guard self.failure == nil, !events.isEmpty || askedAt != nil || self.scanner.isDirty else {
-            return
+        // A server that keeps failing ends each run, which must not cost a full scan each time.
+        var isDue = !events.isEmpty || askedAt != nil
+        if case .stopped(let error) = self.setup.inbox.status.state, error.isOffline {
+            isDue = isDue || self.scanner.isDirty
         }
+        guard self.failure == nil, isDue else { return }
         guard !self.trees.position.cursor.isEmpty else {
             // The first round will scan everything, and delete nothing.
             guard let askedAt, case .stopped = self.setup.inbox.status.state else { return }

@@ -12,10 +12,10 @@ extension SyncStatus {
         /// Up to `maxListed` of `itemCount` paths. A folder stands for its contents.
         package var items: [String]
         package let itemCount: Int
+        package var canBeRestored = false
 
         /// Whether confirming it lets other users read something.
         package var discloses: Bool { [.move, .replace, .upload].contains(self.kind) }
-        package var canBeRestored: Bool { [.deletions, .move, .replace].contains(self.kind) }
 
         /// The question with its answers, in one line.
         package var text: String {
@@ -23,6 +23,7 @@ extension SyncStatus {
             let (confirm, restore) = (
                 "holdfast sync confirm \(self.id)", "holdfast sync restore \(self.id)"
             )
+            let undo = self.canBeRestored ? "move it back with \(restore)" : "move it back"
             let example = "such as \(self.items.first ?? "")"
             return switch self.kind {
             case .deletions:
@@ -30,10 +31,10 @@ extension SyncStatus {
                     + "\(example); run \(confirm) or \(restore)"
             case .move:
                 "moving \(self.path) may let more users read \(items) that you don't have here, "
-                    + "\(example); run \(confirm), or move it back with \(restore)"
+                    + "\(example); run \(confirm), or \(undo)"
             case .replace:
                 "moving \(self.path) ends the shares and links of \(items) that you have edited, "
-                    + "\(example); run \(confirm), or move it back with \(restore)"
+                    + "\(example); run \(confirm), or \(undo)"
             case .upload: "\(items) no longer ignored, \(example); upload with \(confirm)"
             case .ignore: "\(items) newly ignored, \(example); accept that with \(confirm)"
             case .trash:

@@ -28,7 +28,7 @@
             if let new = entry.local?.content {
                 if new.hash != nil {
                     self.gained[new, default: []].append(entry)
-                } else if !isStuck(id) {
+                } else if !isStuck(id), !trees.isUnreadable(id), !trees.isWithheld(id) {
                     unhashedSizes.insert(new.sizeBytes)
                 }
             }

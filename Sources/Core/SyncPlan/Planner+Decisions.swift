@@ -306,7 +306,12 @@ extension Planner {
         if entry.isFolder, !isRename, let wait = self.cycleObstacle(below: place.parent, on: side) {
             return wait
         }
-        guard side == .remote else { return .run(.move(side, to: place)) }
+        guard side == .remote else {
+            // Like a download, it would look as if the user had moved that folder with it.
+            let around = Set(self.movers(at: entry.id).map(\.id))
+            let mover = self.movers(at: place.parent).first { !around.contains($0.id) }
+            return mover.map { .wait(for: $0.id, .other) } ?? .run(.move(side, to: place))
+        }
         return self.readerObstacle(for: entry, entering: place.parent)
             ?? (isRename ? .run(.move(side, to: place)) : self.send(entry, to: place))
     }

@@ -44,7 +44,9 @@ extension Planner {
     /// Returns why an entry can't be created in a folder on the server, or moved there, yet.
     func readerObstacle(for entry: SyncEntry, entering folder: EntryID) -> Decision? {
         self.movers(at: folder).first {
-            !self.together.contains($0.id) && !self.precedes(entry, $0)
+            // If the move loses readers too, a new name goes in one command with it.
+            let goesFirst = self.trees.readerChange(of: $0) == .adds && self.precedes(entry, $0)
+            return !goesFirst && !self.together.contains($0.id)
         }.map { .wait(for: $0.id, .other) }
     }
 
@@ -153,7 +155,7 @@ extension Planner {
         return changes
     }
 
-    /// Returns the items on the server that are excluded, unreadable, or not downloaded yet.
+    /// Returns the items on the server that are excluded, unreadable, or not there on the disk yet.
     private func findUnseen(below mover: SyncEntry) -> [EntryID] {
         var found: [EntryID] = []
         func visit(_ entry: SyncEntry) -> Bool {
@@ -170,11 +172,13 @@ extension Planner {
             let isNew =
                 remote.content != entry.synced?.content && remote.content != ours
                 && (ours == nil || ours?.hash != nil)
-            guard isExcluded || isNew || self.trees.unreadable.contains(entry.id) else {
-                return true
+            let isMovedIn =
+                entry.isMoved(on: .remote) && entry.local != nil
+                && !self.trees.ancestry(of: entry.id, on: .local).contains(mover.id)
+            if isExcluded || isNew || isMovedIn || self.trees.unreadable.contains(entry.id) {
+                found.append(entry.id)
             }
-            found.append(entry.id)
-            return false
+            return true
         }
         if visit(mover), mover.isFolder { self.trees.walk(mover.id, on: .remote, visit) }
         return found

@@ -199,6 +199,10 @@ public struct Planner {
             guard !self.context.isHeld(id) else { break }
             draft.plan.steps.append(Step(id: id, operation: operation, conditions: conditions))
         case .record(let record):
+            if case .unsynced(let folder) = record, let step = self.stepBeforeRestoring(folder) {
+                guard !self.context.busy.contains(step.id) else { break }
+                return self.add(.run(step.operation), about: step.id, to: &draft)
+            }
             self.trees.apply(record)
             draft.hasRecorded = true
         case .wait(let target, let dependency): draft.waits.append((id, target, dependency))
@@ -226,6 +230,16 @@ public struct Planner {
     }
 
     // MARK: Names
+
+    /// Returns the step that frees a deleted folder's name, if a new local folder has it. Otherwise
+    /// the two would be merged, and the new one's files would get the old one's shares.
+    func stepBeforeRestoring(_ id: EntryID) -> Step? {
+        guard let entry = self.trees[id], entry.isFolder, entry.isDeleted(on: .local),
+            let place = entry.remote?.place, let new = self.trees.entry(at: place, on: .local),
+            new.isFolder, new.remote == nil
+        else { return nil }
+        return Step(id: new.id, operation: .renameAside(to: self.aside(new, of: place)))
+    }
 
     /// Returns the step that gives an entry a temporary name in its folder on `side`.
     func moveAside(_ id: EntryID, on side: Side) -> Step? {

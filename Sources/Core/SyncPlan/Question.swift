@@ -39,6 +39,9 @@ import Wire
     @Limit(Int.max) public internal(set) var items: [EntryID] = []
     /// The items that have no entry.
     @Limit(Int.max, Int.max) public private(set) var paths: [String] = []
+    /// Whether `restore` is an answer. Taking back a move that loses readers would show them what
+    /// the user has written since.
+    public private(set) var canBeRestored = false
     /// Whether the user has confirmed a move, which may take a while to be sent.
     var isConfirmed = false
 
@@ -51,6 +54,8 @@ import Wire
         self.subject = mover?.id ?? .root
         self.destination = mover?.local?.place.parent ?? .root
         (self.items, self.paths) = (items.sorted(), paths.sorted())
+        self.canBeRestored =
+            kind == .deletions || (kind == .move && mover.flatMap(trees.readerChange) == .adds)
         // The writer number tells apart the questions of two folders.
         let hash = StableHash.mix(StableHash.of(self.encoded) ^ trees.position.writer)
         self.id = Hex.encode(withUnsafeBytes(of: hash) { Array($0.prefix(Self.idDigits / 2)) })
@@ -90,6 +95,7 @@ extension SyncTrees {
         guard let index = self.agenda.questions.firstIndex(of: question), self.isPending(question)
         else { return }
         guard answer == .restore else { return self.agenda.questions[index].isConfirmed = true }
+        guard question.canBeRestored else { return }
         // Calling the local place synced makes the remote one look like a move back.
         self.update(question.subject) { entry in
             if let place = entry.local?.place { entry.synced?.place = place }

@@ -19,12 +19,18 @@ extension SyncTrees {
     ///
     /// It covers busy entries too. While a file is hashed, its folder's move may be sent.
     func separateCrossedMoves() {
-        guard self.hasRefusedMoves || !self.unfinishedMoves.folders.isEmpty else { return }
         for id in self.openIDs {
             guard let entry = self[id], let ours = entry.local?.place.parent,
                 let theirs = entry.remote?.place.parent, let base = entry.synced?.place.parent,
                 theirs != base, theirs != ours, !self.isWithheld(id)
             else { continue }
+            // The user has moved it back, and another user has moved it on before the first move
+            // was known to have arrived.
+            if ours == base, entry.sent.contains(where: { $0.place?.parent ?? ours != ours }) {
+                self.update(id) { $0.synced?.place.parent = .detached }
+                continue
+            }
+            guard self.hasRefusedMoves || !self.unfinishedMoves.folders.isEmpty else { continue }
             let isCrossed =
                 ours != base
                 ? self.readerChange(of: entry)?.addsReaders == true

@@ -86,6 +86,41 @@ struct QuestionTests {
         }
     }
 
+    @Test func `nor does it if another user's file brings it back`() throws {
+        try self.run { story in
+            for folder in ["club", "photos"] { try story.removeFolder(folder) }
+            await story.sync()
+            try story.tree.createFolder(Array("club".utf8))
+            try story.write("club/diary", "secret")
+            try await story.put("club/new", "text")
+            await story.sync()
+            #expect(try story.read("club/new") == "text")
+            #expect(await story.remoteText("club/diary") != "secret")
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `without birth times, hashing neither releases held deletions nor blocks their answer`(
+        restores: Bool
+    ) throws {
+        try SyncStory.run { story in
+            story.laptop.disk.folderConditions.hasBirthTimes = false
+            for number in 10..<30 { try story.write("\(number)", "\(number)") }
+            await story.sync()
+            for number in 10..<22 { try story.remove("\(number)") }
+            await story.sync()
+            for number in 30..<50 { try story.write("\(number)", "\(number)") }
+            try await story.pause(.seconds(700))
+            await story.sync()
+            #expect(story.questions.map(\.itemCount) == [12])
+            #expect(
+                await story.sync(confirms: !restores, restores: restores, comparesContents: true)
+                    == [])
+            #expect(await (story.remoteText("10") == "10") == restores)
+            #expect(story.questions == [])
+        }
+    }
+
     @Test func `a move that adds no readers asks nothing`() throws {
         try self.run { story in
             story.options.excludedPaths = ["trip/passport"]

@@ -98,12 +98,6 @@ final class ModelWorld {
             if answer == .confirm, question.kind == .move {
                 let all = numbers.flatMap { [$0] + self.server.below($0) }
                 self.audience?.excused.formUnion(all.compactMap { self.server.items[$0]?.value })
-            } else if answer == .restore,
-                let inode = device.trees[question.subject]?.localStamp?.inode
-            {
-                // The user takes the item back, with whatever they have put in it since.
-                let all = [inode] + device.disk.below(inode)
-                self.audience?.excused.formUnion(all.compactMap { device.disk.items[$0]?.value })
             }
         }
     }

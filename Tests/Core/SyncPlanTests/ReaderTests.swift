@@ -94,6 +94,42 @@ struct ReaderTests {
         #expect(world.server.listing() == ann.disk.listing())
     }
 
+    @Test func `an item that another device has moved in is a question`() throws {
+        let (world, ann) = try self.world("share b ben")
+        world.edit(ann, "mv a/d b/d")
+        world.edit(nil, "mv f a/d/f")
+        #expect(try self.sync(world) == [])
+        #expect(ann.questions.map(\.items.count) == [1])
+    }
+
+    @Test func `a move out of a share is never taken back by an answer`() throws {
+        let (world, ann) = try self.world("share a ben; share b cat")
+        world.edit(ann, "mv a/d b/d; write b/d/new 4")
+        world.edit(nil, "write a/d/visa 5")
+        _ = try self.sync(world)
+        world.answer(.restore, on: ann)
+        #expect(try self.sync(world) == [])
+        #expect(ann.questions.map(\.canBeRestored) == [false])
+    }
+
+    @Test func `between two shares, a new name goes in one command with the move`() throws {
+        let (world, ann) = try self.world("share a ben; share b cat")
+        world.edit(ann, "mv a/d b/d; mv b/d/x b/d/secret")
+        #expect(try (0..<6).map { _ in try world.turn(ann).atomic.count }.max() == 2)
+        #expect(world.server.listing() == ann.disk.listing())
+    }
+
+    @Test func `a move back stands although the first one's response was lost`() throws {
+        let (world, ann) = try self.world("share b ben")
+        world.edit(ann, "mv f b/f")
+        for _ in 0..<6 where !world.server.listing().contains("b/f=1") { try world.turn(ann) }
+        try ann.restart()
+        world.edit(ann, "mv b/f f; write f 4")
+        world.edit(nil, "mv b/f b/g")
+        _ = try self.sync(world)
+        #expect(world.server.listing().contains("f=4"))
+    }
+
     @Test func `an answer doesn't cover what has arrived since`() throws {
         let (world, ann) = try self.world("share b ben")
         world.edit(ann, "mv a/d b/d")

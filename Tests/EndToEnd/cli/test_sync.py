@@ -171,7 +171,8 @@ def test_renaming_its_folder_elsewhere_does_not_upload_an_ignored_file(laptop):
     shutil.rmtree(laptop / ".holdfast/state")
     assert "sync confirm" in laptop.sync(status=FAILED)
     assert remote_paths(laptop) == {".holdfastignore"}
-    assert "keep it private" in laptop.stderr(FAILED, "sync", "confirm", laptop.folder)
+    assert "keep it private" in laptop.sync(status=FAILED)
+    assert "name the ID" in laptop.stderr(USAGE, "sync", "confirm", laptop.folder)
     laptop.start(state="incomplete").run("sync", "confirm", "--upload", "folder/open/secrets.env")
     assert "open/secrets.env" in remote_paths(laptop)
 
@@ -330,7 +331,10 @@ def test_ignored_files_are_neither_uploaded_nor_deleted(laptop):
     laptop.sync()
     assert remote_paths(laptop) == {".holdfastignore", "keep.o", "src/build/a"}
     laptop.save({".holdfastignore": "src\n"})
-    laptop.sync()
+    laptop.sync(status=FAILED)
+    [question] = laptop.status["questions"]
+    assert question["items"] == ["a.o", "build"]
+    laptop.run("sync", "confirm", question["id"])
     assert remote_paths(laptop) == laptop.files.keys() == {".holdfastignore", "a.o", "keep.o", "build/a", "src/build/a"}
 
 

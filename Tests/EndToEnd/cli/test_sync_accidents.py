@@ -27,7 +27,7 @@ def test_deleting_most_of_a_folder_waits_for_restore_or_confirm(laptop):
     shutil.rmtree(laptop / "photos")
     assert "holdfast sync confirm" in laptop.sync(status=FAILED)
     for verb in ("confirm", "restore"):
-        assert "all at once" in laptop.stderr(USAGE, "sync", verb, laptop / "photos/1")
+        assert "name the ID" in laptop.stderr(USAGE, "sync", verb, laptop / "photos/1")
     laptop.run("sync", "restore")
     assert laptop.files == files
 

@@ -8,10 +8,10 @@ import threading
 import time
 
 import pytest
-import requests
 
 from cli.shell import FAILED, USAGE
 from cli.sync_device import remote_file, remote_paths
+from s3.client import fetch
 from support.cluster import wait_for
 
 
@@ -83,7 +83,7 @@ def test_an_upload_stops_when_its_file_is_taken_out_of_the_share(undo, laptop, b
 def link_to(laptop, path):
     """Returns a function that downloads the file behind a new public link."""
     url = laptop.run("link", laptop / path).stdout.split()[0]
-    return lambda: requests.get(f"{url}?download", timeout=30).text
+    return lambda: fetch(f"{url}?download").body.decode()
 
 
 @pytest.mark.ci

@@ -22,7 +22,14 @@ final class ShareGroup: Sendable {
 
         var isStopped: Bool { if case .stopped = self.inbox.status.state { true } else { false } }
 
+        /// Whether it has stopped for another reason than the server, and so doesn't scan.
+        var isBroken: Bool {
+            if case .stopped(.remote) = self.inbox.status.state { false } else { self.isStopped }
+        }
+
         func ask(asOf time: Instant) {
+            // A question would end its wait before the next attempt.
+            guard !self.isBroken else { return }
             self.inbox.post { $0.askedAt = max($0.askedAt ?? time, time) }
         }
     }
@@ -109,7 +116,7 @@ final class ShareGroup: Sendable {
         return .movesReported(
             others.compactMap(\.moves),
             asOf: silent.isEmpty ? others.compactMap(\.unsent?.asOf).min() ?? time : nil,
-            isFinal: !retries && others.contains(where: \.isStopped))
+            isFinal: others.contains { retries ? $0.isBroken : $0.isStopped })
     }
 
     /// Whether an agent still protects a content that its source has removed by now.

@@ -48,6 +48,8 @@ struct Schedule {
     var overQuota: [JobLane: (sizeBytes: UInt64, error: ItemError)] = [:]
     /// Whether the current round has changed something that the plan doesn't reflect.
     var isOutdated = false
+    /// Whether the folder has been scanned outside a round.
+    var hasStalled = false
     private(set) var isFirstRound = true
     private(set) var plannedAt = Instant(nanoseconds: 0)
     private(set) var nextPlan = Instant(nanoseconds: 0)

@@ -116,6 +116,9 @@ extension SyncCore {
             entry.local != nil
                 || (!entry.isExcluded && self.trees.entry(at: remote.place, on: .local) == nil)
         else { return nil }
+        // In a folder whose move is unsent, it would look as if the user had moved it along.
+        let above = self.trees.ancestry(of: (entry.local ?? remote).place.parent, on: .local)
+        guard !above.contains(where: { self.trees[$0]?.hasUnsentMove == true }) else { return nil }
         return .install(intent, over: entry, content, version.attributes)
     }
 

@@ -53,10 +53,12 @@ extension SyncCore {
     func deletions(among ids: [EntryID]) -> [EntryID] {
         let misplaced = self.folder.misplacedInodes
         let packed = self.trees.position.mayBeIncomplete ? [:] : self.trees.packedByGit(ids)
-        let moved =
-            self.options.trustsInodes || ids.isEmpty
-            ? []
-            : HashedMoves(in: self.trees, busy: self.schedule.busy, isStuck: self.isStuck).sources
+        var moved: Set<EntryID> = []
+        if !self.options.trustsInodes, !ids.isEmpty {
+            // A held deletion must stay held, and can be answered, while files are being hashed.
+            moved = HashedMoves(in: self.trees, busy: self.schedule.busy, isStuck: self.isStuck)
+                .sources.subtracting(self.trees.deletionGuard.held)
+        }
         return ids.filter { id in
             guard self.trees[id]?.awaitsApproval == true, packed[id] != false, !moved.contains(id)
             else { return false }

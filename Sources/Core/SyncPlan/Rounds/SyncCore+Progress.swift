@@ -102,7 +102,10 @@ extension SyncCore {
     public func forEachProblem(
         _ visit: (EntryID, _ path: @escaping () -> String, ItemError) -> Void
     ) {
-        for id in self.trees.openIDs {
+        let returning = self.trees.unfinishedMoves.origins.keys.filter {
+            self.trees[$0]?.isSettled == true
+        }
+        for id in self.trees.openIDs + returning.sorted() {
             guard let error = self.holds.problem(of: id), self.trees[id]?.isLeftover == false
             else { continue }
             visit(id, { self.path(of: id) }, error)

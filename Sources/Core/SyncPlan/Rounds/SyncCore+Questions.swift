@@ -42,30 +42,19 @@ extension SyncCore {
         let missing = self.deletions(among: ids)
         self.trees.deletionGuard.release(Set(ids))
         guard answer == .restore else { return missing.forEach(self.trees.approveDeletion) }
-        // A new folder of the same name would be merged with the restored one, and get its shares.
         let planner = self.planner(at: self.now)
-        for case (let new, let place)? in missing.map(self.successor) {
-            let step = Step(id: new.id, operation: .renameAside(to: planner.aside(new, of: place)))
-            effects.append(.change(step))
-        }
+        effects += missing.compactMap(planner.stepBeforeRestoring).map(SyncEffect.change)
         self.runNext([.restore(missing)])
     }
 
     /// Undoes deletions. One whose name is still taken stays held.
     mutating func restore(_ ids: [EntryID]) {
-        let blocked = Set(ids.filter { self.successor(of: $0) != nil })
+        let planner = self.planner(at: self.now)
+        let blocked = Set(ids.filter { planner.stepBeforeRestoring($0) != nil })
         for id in ids where blocked.isDisjoint(with: self.trees.ancestry(of: id, on: .remote)) {
             self.trees.undoDeletion(id)
         }
-        self.trees.deletionGuard.hold(self.deletions(among: ids))
-    }
-
-    /// Returns the new local folder that has the name of a deleted one.
-    private func successor(of id: EntryID) -> (new: SyncEntry, place: Place)? {
-        guard let entry = self.trees[id], entry.isFolder, let place = entry.remote?.place,
-            let new = self.trees.entry(at: place, on: .local), new.isFolder, new.remote == nil
-        else { return nil }
-        return (new, place)
+        self.trees.deletionGuard.hold(ids.filter { self.trees[$0]?.awaitsApproval == true })
     }
 
     /// Replaces the questions after a plan. Returns when to ask about further held deletions.

@@ -203,7 +203,7 @@ extension SyncCore {
     ///
     /// - Parameters:
     ///   - time: The time as of which all reports hold, or `nil` if there is none.
-    ///   - isFinal: Whether a missing report will never come.
+    ///   - isFinal: Whether a missing report is from an agent that can't answer.
     mutating func reviewArrivals(
         _ reports: [MoveReport], asOf time: Instant?, isFinal: Bool,
         into effects: inout [SyncEffect]
@@ -237,10 +237,15 @@ extension SyncCore {
                 // An agent whose state is broken never answers. What is replaced stays a version.
                 let isLate = isFinal || self.now - since > Self.maxAnswerWait
                 guard isAnswered || (isLate && entry.remote != nil) else {
+                    if isLate, !self.holds.contains(id, at: self.now) {
+                        self.holds.hold(id, until: self.now, problem: .moving)
+                    }
                     if isFinal { continue }
                     self.shares.nextQuestion = self.now + Self.askInterval
                     let isBlocked = entry.remote?.content != entry.synced?.content
-                    if isBlocked || !self.options.isContinuous { self.shares.awaitsMoves = true }
+                    if !isLate, isBlocked || !self.options.isContinuous {
+                        self.shares.awaitsMoves = true
+                    }
                     continue
                 }
                 arrival.unansweredSince = nil

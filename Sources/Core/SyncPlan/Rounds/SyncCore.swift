@@ -109,7 +109,9 @@ public struct SyncCore {
         case .stalled(let askedAt):
             self.round = SyncRound(askedAt: askedAt)
             let stages: [Stage] = [.scan, .askAboutMoves, .answerGroup, .commit]
-            self.runNext((self.schedule.isFirstRound ? [.recover] : []) + stages)
+            let isFirst =
+                self.schedule.isFirstRound && !exchange(&self.schedule.hasStalled, with: true)
+            self.runNext((isFirst ? [.recover] : []) + stages)
         case .revoked:
             guard !self.trees.position.cursor.isEmpty else { return }
             effects += [.mark(.subtree(.root)), .scan]

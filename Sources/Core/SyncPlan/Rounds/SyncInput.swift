@@ -28,7 +28,7 @@ public enum SyncInput {
     /// What each other agent has yet to upload, or `nil` if one hasn't answered.
     case groupAnswered(Intent, unsent: [Set<Content>]?)
     /// The other agents' reports, and the time that all cover, or `nil` if one is missing. That
-    /// `isFinal` if its agent has stopped in a single pass.
+    /// `isFinal` if its agent can't answer.
     case movesReported([MoveReport], asOf: Instant?, isFinal: Bool)
 }
 

@@ -19,7 +19,7 @@ extension SyncCommand {
 
     func dismiss() async throws { try await self.pass(.dismiss, self.selectedFolder()) }
 
-    /// Answers the one question that the operand names, by its ID or by its path.
+    /// Answers the one question that the operand names, by its ID or by its folder.
     func answer(_ answer: Question.Answer) async throws {
         let verb = answer == .confirm ? "confirm" : "restore"
         var all: [Asked] = []
@@ -42,8 +42,8 @@ extension SyncCommand {
         try await self.pass(.answer(id: question.id, answer), folder)
     }
 
-    /// Returns the questions about exactly the operand's path. If that is a synced folder or is
-    /// missing, they are those whose answer shows nobody anything.
+    /// Returns the questions of the synced folder or share that the operand names. One whose answer
+    /// shows somebody anything needs its ID, since it may have replaced the one that the user saw.
     private func questions(among all: [Asked]) async throws -> [Asked] {
         guard let operand = self.operands.first else {
             return all.filter { !$0.question.discloses }
@@ -57,8 +57,7 @@ extension SyncCommand {
         return all.filter { folder, question in
             guard folder.contains(path) else { return false }
             let inner = folder.relativePath(path)
-            return inner.isEmpty
-                ? !question.discloses : inner == question.path && question.kind != .upload
+            return !question.discloses && (inner.isEmpty || inner == question.path)
         }
     }
 }

@@ -57,7 +57,7 @@ struct SyncCommand {
             "confirm", "[ID|PATH] [--upload] [--quiet]",
             help: "let the held changes of one question through"
         ) { try await Self($0).confirm() },
-        Verb("restore", "[ID|PATH] [--quiet]", help: "undo held deletions, or a held move") {
+        Verb("restore", "[ID|FOLDER] [--quiet]", help: "undo held deletions, or a held move") {
             try await Self($0).answer(.restore)
         },
         Verb("dismiss", "[FOLDER] [--quiet]") { try await Self($0).dismiss() },
