@@ -12,6 +12,8 @@ struct InboxContents: Sendable {
     /// The lanes of the jobs that have ended. Their results may have to wait for the feed.
     var freedLanes: [JobLane] = []
     var hasRemoteChanged = false
+    /// Whether a scan between two rounds may have found work.
+    var hasScanned = false
     /// The paths whose state the user has asked for.
     var queries: [(path: String, answer: OneShot<FileState>)] = []
     /// When another agent of the `ShareGroup` asked what this one has yet to upload.
@@ -22,7 +24,7 @@ struct InboxContents: Sendable {
     var isEmpty: Bool {
         self.requests == UserRequests() && self.events.isEmpty && self.results.isEmpty
             && self.freedLanes.isEmpty && !self.hasRemoteChanged && self.queries.isEmpty
-            && self.askedAt == nil && self.feedAsOf == nil
+            && self.askedAt == nil && self.feedAsOf == nil && !self.hasScanned
     }
 
     /// Moves what a round can handle without the feed to `other`.
@@ -30,6 +32,7 @@ struct InboxContents: Sendable {
         other.requests.uploads += exchange(&self.requests.uploads, with: [])
         other.requests.answers.merge(exchange(&self.requests.answers, with: [:])) { $1 }
         other.askedAt = [other.askedAt, self.askedAt.take()].compactMap { $0 }.max()
+        if exchange(&self.hasScanned, with: false) { other.hasScanned = true }
         other.queries += exchange(&self.queries, with: [])
         other.events += exchange(&self.events, with: [])
         other.freedLanes += exchange(&self.freedLanes, with: [])

@@ -45,7 +45,10 @@ final class SharedEngine: Sendable {
     func scan(for inbox: AgentInbox, on loop: any EventLoop) async {
         guard inbox.isWaitingForServer, self.callers.withLock({ $0.count == 0 }) else { return }
         var (events, askedAt) = ([FolderEvent](), Instant?.none)
-        inbox.post { (events, askedAt) = (exchange(&$0.events, with: []), $0.askedAt.take()) }
+        inbox.post {
+            (events, askedAt) = (exchange(&$0.events, with: []), $0.askedAt.take())
+            if !events.isEmpty || askedAt != nil { $0.hasScanned = true }
+        }
         let scan = loop.spawn { [events, askedAt] in
             await self.environment.blocking(.metadata) {
                 self.engine.withLock { $0.scan(events, askedAt: askedAt) }

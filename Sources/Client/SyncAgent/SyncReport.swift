@@ -167,7 +167,8 @@ package struct SyncReport: Codable, Equatable, Sendable {
         }
         for question in self.questions ?? [] {
             let label = question.kind == .deletions ? "deletion held" : "waits for an answer"
-            lines += question.items.map { "\(label): \($0) (\(question.id))" }
+            let id = self.questions?.count == 1 ? "" : " (\(question.id))"
+            lines += question.items.map { "\(label): \($0)\(id)" }
         }
         lines += self.conflicts.map { "conflict: \($0)" }
         if !self.conflicts.isEmpty { lines.append("this device: \(self.device)") }

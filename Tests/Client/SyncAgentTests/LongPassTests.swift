@@ -6,7 +6,6 @@ import Primitives
 import SimulatedRuntime
 import Simulation
 import SyncAgent
-import SyncPlan
 import Telemetry
 import TestSupport
 import Testing
@@ -42,7 +41,7 @@ struct LongPassTests {
             try await story.pause(.seconds(5))
             story.simulator.network.setDelay(.seconds(1), at: story.laptop)
             try await story.put("first", "one")
-            agent.answerAll(.restore)
+            agent.dismissNotices()
             try await story.wait { agent.status.state == .syncing }
             try await story.put("second", "two")
             try await story.wait { agent.status.state == .upToDate }

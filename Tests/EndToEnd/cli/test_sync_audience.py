@@ -82,7 +82,7 @@ def test_an_upload_stops_when_its_file_is_taken_out_of_the_share(undo, laptop, b
 
 def link_to(laptop, path):
     """Returns a function that downloads the file behind a new public link."""
-    url = laptop.run("link", laptop / path).stdout.split()[0]
+    url = laptop.run("link", laptop / path).split()[0]
     return lambda: fetch(f"{url}?download").body.decode()
 
 

@@ -55,7 +55,7 @@ struct SyncCommand {
         Verb("resume", "[FOLDER]") { try await Self($0).setPaused(false) },
         Verb(
             "confirm", "[ID|PATH] [--upload] [--quiet]",
-            help: "let the held changes of one question through"
+            help: "let one question's changes through, or --upload PATH if it was ignored"
         ) { try await Self($0).confirm() },
         Verb("restore", "[ID|FOLDER] [--quiet]", help: "undo held deletions, or a held move") {
             try await Self($0).answer(.restore)
@@ -90,16 +90,14 @@ struct SyncCommand {
           --include PATH         sync an excluded path again, or one inside it
           --upload-limit RATE, --download-limit RATE   bytes per second (500K), or off
           --shares on|off        sync shared folders and team drives at the top, too
-        FOLDER/.holdfastignore lists files that are never synced, in gitignore syntax.
+        A folder's .holdfastignore lists files that aren't synced, in gitignore syntax.
 
         If two devices edit a file, the later edit keeps the name, and the other becomes
         a copy such as "plan (conflict, bob on pc, 2026-12-26 1402).odt". sync resolve
         deletes the copy (--keep current), or renames it over the file (--keep copy).
 
-        Deleting more than 1,000 items, or more than half of the folder, is held until
-        you run sync confirm or sync restore. Each such question has an ID, which sync
-        status shows with its items. sync confirm --upload PATH sends formerly ignored
-        files, and sync dismiss removes the notices about files.
+        A mass deletion or a risky move waits for sync confirm ID or sync restore ID.
+        sync status shows each question, and notices, which sync dismiss removes.
 
         What sync deletes or replaces on this device is kept for 7 days:
           sync trash [list] [PATH] [--json]  list time, size, ID and path

@@ -63,8 +63,8 @@ extension SyncShareTests {
             story.options.includesShares = true
             try story.tree.rename(outside, to: inside)
             // A file in place of its state keeps the share's agent from starting.
-            let state = "\(Self.share)/.holdfast/state"
-            try story.rename(state, to: state + "-aside")
+            let state = "\(Self.share)/.holdfast"
+            try story.rename(state, to: ".holdfast/aside")
             try story.write(state, "")
             let agent = story.startAgent()
             if isReplaced {
@@ -75,9 +75,9 @@ extension SyncShareTests {
             }
             try await story.pause(.seconds(700))
             try story.remove(state)
-            try story.rename(state + "-aside", to: state)
-            try await story.pause(.seconds(60))
-            #expect(agent.status.state == .upToDate)
+            try story.rename(".holdfast/aside", to: state)
+            try await story.pause(.seconds(200))
+            #expect(agent.status.problems == [])
             let folder = "\(Self.share)/sub"
             #expect(
                 try story.listing(folder).map { try story.read("\(folder)/\($0)") }.contains(

@@ -361,7 +361,8 @@ struct SyncShareTests {
         }
     }
 
-    @Test(.full) func `a broken share delays other deletions only for a while`() throws {
+    @Test(.full) func `a broken share holds other deletions, visibly, until it is repaired`() throws
+    {
         try self.run { story, owner in
             try await story.put("own", "own")
             await story.sync()
@@ -373,6 +374,9 @@ struct SyncShareTests {
                 agent.status.problems.map(\.code) == ["moving", "share-stopped"]
             }
             try await story.pause(.seconds(450))
+            #expect(agent.status.problems.map(\.code) == ["moving", "share-stopped"])
+            try story.remove("\(Self.share)/.holdfast")
+            try await story.pause(.seconds(150))
             #expect(try await owner.isUntouched())
         }
     }
