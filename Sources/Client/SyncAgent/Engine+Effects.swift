@@ -27,6 +27,7 @@ extension Engine {
             return .prepared(intent)
         case .start(let lane, let intents): self.start(intents, in: lane)
         case .cancel(let id, let isAbandoned): self.cancel(id, isAbandoned: isAbandoned)
+        case .postpone(let id): self.gates[id]?.close()
         case .relocate(let id, let path): self.gates[id]?.relocate(to: path)
         case .logSent(let intent): self.logSent(intent)
         case .removeDownload(let id):

@@ -75,7 +75,9 @@ extension Engine {
         let log = self.setup.options.log
         switch intent.operation {
         case .upload: log(.uploaded(intent.path))
-        case .delete: log(.deleted(intent.path, isLocal: false))
+        case .delete:
+            let path = intent.entry.remote.flatMap { self.trees.path(to: $0.place, on: .remote) }
+            log(.deleted(path ?? intent.path, isLocal: false))
         case .move(_, let place):
             let from = intent.entry.remote.flatMap { self.trees.path(to: $0.place, on: .remote) }
             let to = self.trees.path(to: place, on: .remote)

@@ -145,10 +145,9 @@ final class Engine {
     /// Brings the local tree up to date while no round can begin, and answers the other agents.
     func scan(_ events: [FolderEvent], askedAt: Instant?) {
         // A server that keeps failing ends each run, which must not cost a full scan each time.
-        var isDue = !events.isEmpty || askedAt != nil
-        if case .stopped(let error) = self.setup.inbox.status.state, error.isOffline {
-            isDue = isDue || self.scanner.isDirty
-        }
+        var isFailing = false
+        if case .stopped(let error) = self.setup.inbox.status.state { isFailing = !error.isOffline }
+        let isDue = !events.isEmpty || askedAt != nil || (self.scanner.isDirty && !isFailing)
         guard self.failure == nil, isDue else { return }
         guard !self.trees.position.cursor.isEmpty else {
             // The first round will scan everything, and delete nothing.

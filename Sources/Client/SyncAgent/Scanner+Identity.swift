@@ -11,8 +11,8 @@ import SyncPlan
 //   has a known file, so both entries have moved.
 // - On a disk without birth times, inodes are ignored. `HashedMoves` finds the files' moves there.
 extension Scanner {
-    /// An editor renames its new file within this time.
-    private static let maxSaveNanoseconds: Int64 = 10_000_000_000
+    /// A save renames its new file within this time of the last write, as the server assumes too.
+    private static let maxSaveNanoseconds: Int64 = 60_000_000_000
 
     /// Returns whether what is now at an entry's path still is that entry.
     func keepsName(_ entry: SyncEntry, _ status: EntryStatus) -> Bool {
@@ -27,8 +27,12 @@ extension Scanner {
         else { return false }
         // A slow save gives the agent time to upload the new file. But that is far younger than
         // the one that it replaces, unlike the next photo of an album.
-        let age = stamp.changed &- stamp.created
-        if age < Self.maxSaveNanoseconds, age < stamp.created &- old.changed {
+        let (age, pause) = (
+            stamp.changed &- stamp.created, stamp.changed &- max(stamp.modified, stamp.created)
+        )
+        if pause < Self.maxSaveNanoseconds,
+            min(age, Self.maxSaveNanoseconds) < stamp.created &- old.changed
+        {
             return false
         }
         if self.replacedInodes.contains(stamp.inode) { return true }

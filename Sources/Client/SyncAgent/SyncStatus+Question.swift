@@ -30,7 +30,7 @@ extension SyncStatus {
                 "\(TransferText.counted(self.itemCount, "deletion")) not sent to the server, "
                     + "\(example); run \(confirm) or \(restore)"
             case .move:
-                "moving \(self.path) may let more users read \(items) that you don't have here, "
+                "moving \(self.path) may let more users read the server's version of \(items), "
                     + "\(example); run \(confirm), or \(undo)"
             case .replace:
                 "moving \(self.path) ends the shares and links of \(items) that you have edited, "

@@ -133,3 +133,16 @@ def test_an_edit_is_sent_after_the_folder_above_was_replaced_by_a_copy(laptop):
     laptop.save({"plan": "a second draft"})
     wait_for("the edit is on the server", lambda: any(
         remote_file(laptop, path)["size"] == len("a second draft") for path in remote_paths(laptop)))
+
+
+def test_a_file_that_is_moved_during_its_upload_is_sent_once(laptop):
+    laptop.start("--upload-limit", "4M")
+    (laptop / "video").write_bytes(os.urandom(12 << 20))
+    wait_for("most is sent", lambda: any(file["doneBytes"] > 8 << 20 for file in laptop.status["transfers"]))
+    (laptop / "video").rename(laptop / "trip/video")
+    sent = []
+    wait_for("it is stored", lambda: sent.extend(
+        file["doneBytes"] for file in laptop.status["transfers"] if file["path"] == "trip/video"
+    ) or "trip/video" in remote_paths(laptop))
+    assert not [done for done in sent if 0 < done < 8 << 20]
+    assert "video" not in remote_paths(laptop)

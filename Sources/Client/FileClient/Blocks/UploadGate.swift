@@ -6,7 +6,7 @@ import Synchronization
 /// An upload can take hours. If the user takes the file out of a shared folder meanwhile, it must
 /// not appear there afterwards.
 package final class UploadGate: Sendable {
-    private let state: Mutex<(path: String, isAbandoned: Bool)>
+    private let state: Mutex<(path: String, isAbandoned: Bool, isClosed: Bool)>
     private let find: @Sendable (_ path: String) async -> Presence
 
     /// What is at a file's path.
@@ -19,7 +19,7 @@ package final class UploadGate: Sendable {
     }
 
     package init(path: String, find: @escaping @Sendable (_ path: String) async -> Presence) {
-        self.state = Mutex((path, false))
+        self.state = Mutex((path, false, false))
         self.find = find
     }
 
@@ -32,10 +32,13 @@ package final class UploadGate: Sendable {
     /// Follows the file after a rename that doesn't matter to the upload.
     package func relocate(to path: String) { self.state.withLock { $0.path = path } }
 
+    /// Lets the upload send its parts, but not store the file, which has moved.
+    package func close() { self.state.withLock { $0.isClosed = true } }
+
     /// - Throws: `.file` unless the file is still at its path.
     func check() async throws(FileClientError) {
-        let path = self.state.withLock { $0.path }
-        let presence = await self.find(path)
+        let (path, _, isClosed) = self.state.withLock { $0 }
+        let presence = isClosed ? .elsewhere : await self.find(path)
         if presence == .gone { self.isAbandoned = true }
         guard presence == .present else { throw .file(.notFound(path: path)) }
     }

@@ -4,6 +4,8 @@ import Primitives
 struct Holds {
     private static let maxDelay = Duration.seconds(120)
     private static let maxInUseDelay = Duration.seconds(2)
+    /// Asking the other agents costs no request.
+    private static let maxMovingDelay = Duration.seconds(10)
     /// After this many failures, which take 5 s or more, a transient error is reported too.
     private static let maxTransientFailures = 8
 
@@ -32,7 +34,12 @@ struct Holds {
     mutating func fail(_ id: EntryID, _ error: ItemError, at now: Instant) {
         var hold = self.holds[id] ?? Hold(until: now)
         let first = Duration.milliseconds(error.isTransient ? 50 : 1_000)
-        let limit = error == .inUse ? Self.maxInUseDelay : Self.maxDelay
+        let limit =
+            switch error {
+            case .inUse: Self.maxInUseDelay
+            case .moving: Self.maxMovingDelay
+            default: Self.maxDelay
+            }
         hold.until = now + Backoff(from: first, upTo: limit).delay(afterDoublings: hold.failures)
         hold.failures += 1
         let isReported = !error.isTransient || hold.failures >= Self.maxTransientFailures

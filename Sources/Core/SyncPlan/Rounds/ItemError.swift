@@ -22,6 +22,9 @@ import Primitives
         code: "move-held",
         message:
             "more users can read it there, with content that this device lacks or can't replace")
+    static let unknownReaders = ItemError(
+        code: Self.unsyncedContents.code,
+        message: "the server can't tell who can read it there until its upgrade is confirmed")
     static let losesShares = ItemError(
         code: Self.unsyncedContents.code,
         message:

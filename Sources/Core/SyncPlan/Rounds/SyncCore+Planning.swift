@@ -71,7 +71,8 @@ extension SyncCore {
     private static func isMisplaced(_ id: EntryID, in trees: SyncTrees, _ inodes: Set<UInt64>)
         -> Bool
     {
-        !inodes.isEmpty
+        // New items are skipped until an ignore file's deletion is sent, so that can't wait.
+        !inodes.isEmpty && trees[id]?.remote?.place.name != SyncRules.ignoreFile
             && trees.ancestry(of: id, on: .remote).compactMap { trees[$0] }.prefix {
                 $0.local == nil
             }
@@ -171,7 +172,13 @@ extension SyncCore {
                 else { continue }
                 effects.append(.cancel(id, isAbandoned: true))
             } else if self.trees.ancestry(of: id, on: .local) != job.ancestry {
-                // If the file has only moved, the upload resumes once that move has been sent.
+                // A canceled upload loses the parts that are on their way. But a file's own move
+                // must not wait for it.
+                if job.lane == .upload, let entry, entry.local != nil, !entry.hasUnsentMove {
+                    self.schedule.active[id]?.ancestry = self.trees.ancestry(of: id, on: .local)
+                    effects.append(.postpone(id))
+                    continue
+                }
                 effects.append(.cancel(id, isAbandoned: entry?.local == nil))
             } else {
                 guard let path = self.trees.path(of: id, on: .local), path != job.path else {

@@ -112,7 +112,8 @@ extension SyncCore {
         }
         for id in self.schedule.readOnly { visit(id, { self.path(of: id) }, .readOnly) }
         for question in self.schedule.questions {
-            let error: ItemError = question.kind == .move ? .unsyncedContents : .losesShares
+            var error: ItemError = question.kind == .move ? .unsyncedContents : .losesShares
+            if self.trees.readers.isUnsupported { error = .unknownReaders }
             visit(question.subject, { self.path(of: question.subject) }, error)
         }
         for (path, error) in self.folder.stranded.sorted(by: { $0.key < $1.key }) {

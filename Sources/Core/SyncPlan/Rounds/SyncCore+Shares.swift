@@ -209,10 +209,9 @@ extension SyncCore {
         into effects: inout [SyncEffect]
     ) {
         for (inode, content) in reports.flatMap(\.missing) {
-            guard let entry = self.trees.entry(withInode: inode), entry.local?.content == content,
-                self.trees.moved.arrivals[entry.id] == nil
+            guard let entry = self.trees.entry(withInode: inode), entry.local?.content == content
             else { continue }
-            self.trees.moved.arrivals[entry.id] = .init(content: content)
+            self.trees.moved.arrivals[entry.id, default: .init()].content = content
         }
         var kept: [EntryID: MovedContents.Arrival] = [:]
         var needsFeed = false
@@ -226,10 +225,15 @@ extension SyncCore {
             let isLeaving = reports.contains { $0.leaving.contains(local) }
             if let since = arrival.unansweredSince {
                 // The other agent may have finished its deletion before this one saw the file.
-                let removals = reports.compactMap { $0.left[local] }
-                if isLeaving || removals.contains(where: { $0 > arrival.confirmedAt }) {
-                    arrival.content = local
+                let hasLeft = reports.contains { report in
+                    let isSameItem =
+                        report.drive == self.trees.position.drive
+                        && report.items[entry.remoteStamp?.number ?? 0] != nil
+                    return !isSameItem
+                        && (report.leaving.contains(local)
+                            || report.left[local].map { $0 > arrival.confirmedAt } == true)
                 }
+                if hasLeft { arrival.content = local }
                 // In a single pass, the other agents may have ended after their scan.
                 let isAnswered =
                     time.map { $0 >= since || !self.options.isContinuous } == true
@@ -276,6 +280,13 @@ extension SyncCore {
             leaving: stillOnServer(sources.certain), unhashed: stillOnServer(sources.unhashed),
             left: old.left.filter { self.now - $0.value <= Self.maxAnswerWait },
             protected: Set(self.trees.moved.arrivals.values.compactMap(\.content)))
+        new.drive = self.trees.position.drive
+        new.items = old.items.filter { self.now - $0.value <= Self.maxAnswerWait }
+        for id in sources.certain.values.joined() {
+            guard let number = self.trees[id]?.remoteStamp?.number else { continue }
+            // A time that changed in each round would wake the other agents each time.
+            if new.items[number] == nil { new.items[number] = self.now }
+        }
         // An approved deletion has lost its inode.
         new.missing = old.missing.filter { new.leaving.contains($0.value) }
         for case let entry? in self.trees.openIDs.map({ self.trees[$0] }) where entry.local == nil {

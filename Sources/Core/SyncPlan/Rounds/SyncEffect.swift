@@ -33,6 +33,8 @@ public enum SyncEffect {
     /// Stops the transfer of a file, whose result still comes with a later round. An upload can be
     /// resumed unless it `isAbandoned`.
     case cancel(EntryID, isAbandoned: Bool)
+    /// Keeps a running upload from storing its file. The next attempt gets its parts.
+    case postpone(EntryID)
     /// Tells a running upload the new path of its file, which it checks before it commits.
     case relocate(EntryID, path: String)
     case logSent(Intent)

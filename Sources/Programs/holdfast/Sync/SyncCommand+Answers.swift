@@ -27,6 +27,10 @@ extension SyncCommand {
             all += try await (self.report(of: folder).questions ?? []).map { (folder, $0) }
         }
         var named = all.filter { $0.question.id == self.operands.first }
+        if answer == .restore, named.first?.question.canBeRestored == false {
+            throw CommandError.usage(
+                "restore is no answer to that question; see holdfast sync status")
+        }
         if named.isEmpty { named = try await self.questions(among: all) }
         if answer == .restore { named.removeAll { !$0.question.canBeRestored } }
         guard let (folder, question) = named.first, named.count == 1 else {
@@ -49,7 +53,8 @@ extension SyncCommand {
             return all.filter { !$0.question.discloses }
         }
         let path = await self.registry.resolve(operand)
-        guard try await self.registry.folders().contains(where: { $0.contains(path) }) else {
+        let isID = operand.utf8.count == 8 && Hex.decode(operand) != nil
+        guard !isID, try await self.registry.folders().contains(where: { $0.contains(path) }) else {
             throw CommandError.usage(
                 "\(TransferText.printable(operand)) is neither an open question nor a synced path; "
                     + "see holdfast sync status")

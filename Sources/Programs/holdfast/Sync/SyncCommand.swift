@@ -57,7 +57,10 @@ struct SyncCommand {
             "confirm", "[ID|PATH] [--upload] [--quiet]",
             help: "let one question's changes through, or --upload PATH if it was ignored"
         ) { try await Self($0).confirm() },
-        Verb("restore", "[ID|FOLDER] [--quiet]", help: "undo held deletions, or a held move") {
+        Verb(
+            "restore", "[ID|FOLDER] [--quiet]",
+            help: "undo held deletions or a move; sync dismiss removes notices"
+        ) {
             try await Self($0).answer(.restore)
         },
         Verb("dismiss", "[FOLDER] [--quiet]") { try await Self($0).dismiss() },

@@ -85,6 +85,26 @@ extension SyncShareTests {
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a change in a share that is inside another share is no move`(deletes: Bool) throws {
+        try self.run { story, owner in
+            let inner = try await owner.send("GET", "files?path=ben/Plans/sub")
+            try await Owner(story: story, ben: owner.ben, id: #require(inner.document?["id"]?.text))
+                .grant("editor")
+            let agent = story.startAgent()
+            try await story.wait {
+                agent.status.state == .upToDate && (try? story.read("sub (ben)/b")) != nil
+            }
+            if deletes {
+                try story.remove("sub (ben)/b")
+            } else {
+                try story.write("sub (ben)/b", "a new text")
+            }
+            try await story.pause(.seconds(60))
+            #expect(try story.listing("\(Self.share)/sub") == (deletes ? [] : ["b"]))
+        }
+    }
+
     @Test func `a moved file survives another device's move back`() throws {
         try self.run { story, owner in
             let agent = story.startAgent()
