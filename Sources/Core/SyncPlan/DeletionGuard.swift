@@ -60,7 +60,8 @@ import Wire
 
     /// Records that the folder has `itemCount` items, whose IDs are below `nextID`.
     public mutating func count(_ itemCount: Int, before nextID: EntryID, at now: Timestamp) {
-        let tally = Tally(time: now, nextID: nextID, itemCount: UInt64(clamping: itemCount))
+        let tally = Tally(
+            time: self.ordered(now), nextID: nextID, itemCount: UInt64(clamping: itemCount))
         let last = self.tallies.last
         guard last?.nextID != nextID || last?.itemCount != tally.itemCount else { return }
         self.tallies.append(tally)
@@ -77,21 +78,34 @@ import Wire
     /// - Parameters:
     ///   - waiting: All deletions that have not been approved, including those not yet due.
     ///   - total: The number of items that this device syncs, including those.
+    ///   - isLoss: Returns whether a deletion counts, which one half of a move doesn't.
     public mutating func approve(
-        _ due: [EntryID], waiting: [EntryID], total: Int, at now: Timestamp
+        _ due: [EntryID], waiting: [EntryID], total: Int, at now: Timestamp,
+        isLoss: (EntryID) -> Bool = { _ in true }
     ) -> [EntryID] {
+        let now = self.ordered(now)
         self.keep(waiting)
         self.expire(at: now)
         let held = Set(self.held)
         let due = due.filter { !held.contains($0) }
         guard !due.isEmpty else { return [] }
         let continuesHeld = !held.isEmpty && self.lastHeld.map { now - $0 < Self.maxGap } == true
-        if continuesHeld || self.areTooMany(waiting.filter { !held.contains($0) }, of: total) {
+        if continuesHeld
+            || self.areTooMany(waiting.filter { !held.contains($0) && isLoss($0) }, of: total)
+        {
             (self.held, self.lastHeld) = (waiting.sorted(), now)
             return []
         }
-        self.approvals += due.map { Approval(time: now, id: $0) }
+        self.approvals += due.filter(isLoss).map { Approval(time: now, id: $0) }
         return due
+    }
+
+    /// Returns a time after all stored ones. If the server's clock went back, earlier deletions
+    /// would count against later tallies.
+    private func ordered(_ now: Timestamp) -> Timestamp {
+        let last = [self.tallies.last?.time, self.approvals.last?.time].compactMap(\.self).max()
+        guard let last, last >= now else { return now }
+        return last + .milliseconds(1)
     }
 
     private func areTooMany(_ new: [EntryID], of total: Int) -> Bool {

@@ -58,6 +58,15 @@ struct DeletionGuardTests {
         }
     }
 
+    @Test mutating func `they don't add up either if the server's clock goes back`() {
+        for round in 0..<30 {
+            let time = Timestamp(milliseconds: 0) + .seconds(500 - round)
+            self.deletions.count(6, before: EntryID(rawValue: self.nextID + 1), at: time)
+            let isHeld = self.isHeld(1, of: 6, at: 500 - round)
+            #expect(!isHeld)
+        }
+    }
+
     @Test mutating func `a hold takes in the rest of the action, but no later deletion`() {
         let results = [self.isHeld(1_001), self.isHeld(1, at: 4), self.isHeld(1, at: 9)]
         #expect(results == [true, true, false])

@@ -100,10 +100,20 @@ extension SyncCore {
         let due = self.deletions(among: due).filter { !self.holds.contains($0, at: now) }
         // `git gc` deletes many objects that a pack has replaced. They bypass the guard, which
         // would otherwise take them for a mass deletion.
+        let moves = Set(waiting.filter { self.isHalfOfMove($0) })
         let approved = self.trees.deletionGuard.approve(
             due.filter { packed[$0] == nil }, waiting: waiting.filter { packed[$0] == nil },
-            total: total, at: self.author.time)
+            total: total, at: self.author.time, isLoss: { !moves.contains($0) })
         for id in approved + due.filter({ packed[$0] != nil }) { self.trees.approveDeletion(id) }
+    }
+
+    /// Returns whether a deleted file has arrived in another drive, or a deleted folder may only
+    /// have been renamed.
+    private func isHalfOfMove(_ id: EntryID) -> Bool {
+        guard let content = self.trees[id]?.synced?.content else {
+            return !self.options.trustsInodes
+        }
+        return self.shares.arrivedElsewhere.contains(content)
     }
 
     // MARK: Planning

@@ -24,6 +24,8 @@ struct ShareWaits {
     /// When a question may next cause a full scan, which it does in a folder without events.
     var nextAnswer = Instant(nanoseconds: 0)
     var moves = MoveReport()
+    /// The contents that the user has moved to the other agents' drives.
+    var arrivedElsewhere: Set<Content> = []
     /// A time after which the feed has been read.
     var feedAsOf = Instant(nanoseconds: 0)
     /// When to ask about moves again, and whether work waits for the answer or for the feed.
@@ -208,6 +210,7 @@ extension SyncCore {
         _ reports: [MoveReport], asOf time: Instant?, isFinal: Bool,
         into effects: inout [SyncEffect]
     ) {
+        self.shares.arrivedElsewhere = Set(reports.flatMap(\.protected))
         for (inode, content) in reports.flatMap(\.missing) {
             guard let entry = self.trees.entry(withInode: inode), entry.local?.content == content
             else { continue }

@@ -90,7 +90,7 @@ final class OnlyWriterChecker {
 
     private func follow(isByUser: Bool) {
         self.viewer.follow(
-            self.folder, isByUser: isByUser, restored: self.restored, returning: self.returning,
+            self.folder, isByUser: isByUser, restored: self.restored,
             self.drive.entries)
     }
 

@@ -65,6 +65,9 @@ struct ShareViewer {
                 firstNewID: folder.nextID, carriers: [node.id]))
         self.allowed[reader, default: []].formUnion(
             drive.filter { $0.chain.contains(number) }.compactMap(\.edit))
+        // The user has also put the ignored files there, which the server lacks so far.
+        self.allowed[reader, default: []].formUnion(
+            folder.nodes.filter { $0.chain.contains(node.id) }.compactMap(\.item.edit))
     }
 
     /// Lets everybody read edits that the user was shown, and has agreed to move.
@@ -85,9 +88,8 @@ struct ShareViewer {
     ///   - isByUser: Whether the user has made the change. What the agent puts into a shared
     ///     folder, as when it undoes a deletion, doesn't become readable by that.
     ///   - restored: The edits that the user has asked to get back. They move with their folders.
-    ///   - returning: The nodes that the user has asked to move back, to their former readers.
     mutating func follow(
-        _ folder: TrackedFolder, isByUser: Bool, restored: Set<Int>, returning: Set<Int>,
+        _ folder: TrackedFolder, isByUser: Bool, restored: Set<Int>,
         _ drive: [DriveObserver.Entry]
     ) {
         guard !self.shares.isEmpty else { return }
@@ -110,11 +112,6 @@ struct ShareViewer {
                 edits.subtracting(self.present[reader] ?? []))
         }
         self.present = present
-        for (edit, chain) in files {
-            for reader in returning.intersection(chain).flatMap({ self.pastReaders[$0] ?? [] }) {
-                self.allowed[reader, default: []].insert(edit)
-            }
-        }
     }
 
     private mutating func findCarriers(in folder: TrackedFolder, isByUser: Bool, stored: Set<Int>) {
