@@ -329,7 +329,7 @@ extension Planner {
             // would waiting for the folders above its new place, which the disk may never get.
             let stays =
                 ancestor.local?.place == ancestor.remote?.place || ancestor[side.other] == nil
-                || (ancestor.isExcluded && ancestor.isMoved(on: .remote))
+                || (ancestor.isExcluded && ancestor.isMoved(on: .remote) && !ancestor.hasUnsentMove)
             if stays, let final = ancestor[side]?.place {
                 next = final.parent
             } else {

@@ -214,7 +214,12 @@ extension Planner {
                     continue
                 }
                 let isLeaving = entry.local == nil || !intended.contains(mover)
-                guard isLeaving || isEdited || isRenamed || isArriving else { continue }
+                // What only leaves with a folder above it is covered by that folder's move.
+                let isOwnChange =
+                    isLeaving
+                    ? entry.local == nil || entry.hasUnsentMove || !inFlight.isEmpty
+                    : isEdited || isRenamed || isArriving
+                guard isOwnChange else { continue }
                 unsent[mover, default: []].append((id, isEdited && !isLeaving))
             }
         }

@@ -109,7 +109,12 @@ final class ModelWorld {
         (self.hasFaults, self.confirmsAll) = (false, true)
         for _ in 0..<Self.maxTurns {
             let order = (devices ?? self.devices).shuffled(using: &self.random)
-            if try order.map({ try self.turn($0) }).allSatisfy(\.isIdle) { return }
+            let plans = try order.map { try self.turn($0) }
+            // A plan that finds a move by its hash can leave a deletion for the next one.
+            let hasDeletions = order.map(\.trees).contains { trees in
+                trees.openIDs.contains { trees[$0]?.awaitsApproval == true }
+            }
+            if plans.allSatisfy(\.isIdle), !hasDeletions { return }
         }
         throw Violation("syncing doesn't terminate")
     }

@@ -23,6 +23,12 @@ struct PlannerSeedTests {
         }
     }
 
+    /// The first two deadlocked in a cycle, and the others moved a folder into itself.
+    @Test(arguments: [1_018_844, 1_023_665, 1_022_775, 1_033_852] as [UInt64])
+    func `a seed that has failed passes`(seed: UInt64) throws {
+        #expect(try ModelStory.run(seed: seed).violation?.description == nil)
+    }
+
     @Test func `a story is shrunk to the commands that matter`() throws {
         func hasMove(_ story: ModelStory) -> Bool { story.description.contains(" mv ") }
         let stories = try (1...5).map { try ModelStory.run(seed: $0).story }

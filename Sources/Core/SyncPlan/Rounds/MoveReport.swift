@@ -10,8 +10,8 @@ public struct MoveReport: Equatable, Sendable {
     var left: [Content: Instant] = [:]
     /// The leaving contents of the files that are gone from this drive's folder, by their inodes.
     var missing: [UInt64: Content] = [:]
-    /// The drive, and since when each of its items has had a leaving content. A share inside another
-    /// share has two agents, and what one of them sends is no move for the other.
+    /// The drive, and since when each of its items has had a leaving content. A share inside
+    /// another has two agents, and what one of them sends is no move for the other.
     var drive = ""
     var items: [UInt64: Instant] = [:]
     /// What has arrived from another drive, and is still protected.
