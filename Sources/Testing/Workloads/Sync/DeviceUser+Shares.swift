@@ -94,6 +94,10 @@ extension DeviceUser {
             let path = target + file.utf8.dropFirst(item.utf8.count)
             try self.write(self.model.nextHeader, to: path, in: tree)
         }
+        // Both shares may have the same readers. Then the move takes nothing from anybody, and the
+        // member's is followed as usual. If it isn't so, `ShareViewer` finds the leak.
+        guard !folder.isEmpty, item != file else { return }
+        self.checker?.expectReturn(of: Self.text(target + file.utf8.dropFirst(item.utf8.count)))
     }
 
     private static func inFirstShare(_ path: String) -> [UInt8] {

@@ -419,6 +419,10 @@ extension DeviceUser {
             guard try tree.removeFolder(entry.path) else { return }
         } else {
             try tree.remove(entry.path)
+            // What a program still wrote to it would be in no folder.
+            if self.openFile?.entry.status.identity.inode == entry.status.identity.inode {
+                self.openFile.take()?.file.close()
+            }
         }
         self.checker?.userRemoves(inode: entry.status.identity.inode, edit: edit)
         self.note("deletes \(Self.text(entry.path))")

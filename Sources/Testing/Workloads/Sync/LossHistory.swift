@@ -1,3 +1,5 @@
+import Primitives
+
 /// Tells whether a device has lost so much that its agent may ask before it sends the deletions.
 ///
 /// It compares each earlier state of the folder with all later ones, so files that pass through one
@@ -11,6 +13,10 @@ struct LossHistory {
     private var moments: [(count: Int, survivors: Set<String>)] = []
 
     mutating func record(_ items: [SyncItem]) {
+        // What is moved to an ignored name is lost to the server.
+        let items = items.filter { item in
+            !item.path.splitBytes(separator: "/").contains { $0 == SyncScenario.ignoredName }
+        }
         let copies = Dictionary(items.compactMap(\.edit).map { ($0, 1) }, uniquingKeysWith: +)
         let keys = Set(
             items.map { item in
