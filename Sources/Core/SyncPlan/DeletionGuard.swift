@@ -34,15 +34,15 @@ import Wire
 
     /// The deletions that wait for the user, in order. Later, unrelated ones are judged by
     /// themselves.
-    @Limit(Int.max) public private(set) var held: [EntryID] = []
+    @Limit(Int.max) public private(set) var held: [EntryID]
     /// Unused, but part of the stored format.
-    @Limit(Int.max) private var heldMoves: [EntryID] = []
+    @Limit(Int.max) private var heldMoves: [EntryID]
     private var lastHeld: Timestamp?
-    @Limit(Int.max) private var approvals: [Approval] = []
+    @Limit(Int.max) private var approvals: [Approval]
     /// Oldest first.
-    @Limit(Int.max) private var tallies: [Tally] = []
+    @Limit(Int.max) private var tallies: [Tally]
 
-    public init() {}
+    public init() { (self.held, self.heldMoves, self.approvals, self.tallies) = ([], [], [], []) }
 
     /// Forgets the held deletions that are not among `waiting`, because the items are back.
     mutating func keep(_ waiting: [EntryID]) {
