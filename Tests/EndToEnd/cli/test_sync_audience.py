@@ -96,7 +96,7 @@ def test_a_link_stays_with_its_photo_when_an_album_is_renumbered(renames, laptop
         (laptop / f"album/{old}.jpg").rename(laptop / f"album/{new}.jpg")
     laptop.sync()
     assert read() == "photo 1"
-    assert "moving" not in laptop.log and "uploaded" not in laptop.log.split("up to date", 1)[-1]
+    assert "moving" not in laptop.log and laptop.log.count("uploaded") == 3
 
 
 def test_each_question_needs_its_own_answer(laptop, bob):

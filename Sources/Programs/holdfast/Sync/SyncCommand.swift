@@ -55,7 +55,7 @@ struct SyncCommand {
         Verb("resume", "[FOLDER]") { try await Self($0).setPaused(false) },
         Verb(
             "confirm", "[ID|PATH] [--upload] [--quiet]",
-            help: "let one question's changes through, or --upload PATH if it was ignored"
+            help: "let one question's changes through; --upload PATH if once ignored"
         ) { try await Self($0).confirm() },
         Verb(
             "restore", "[ID|FOLDER] [--quiet]",
