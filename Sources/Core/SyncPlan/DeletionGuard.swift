@@ -112,6 +112,7 @@ import Wire
         func exceedsLimit(_ deleted: Int, of items: Int) -> Bool {
             deleted > Self.maxItems || (deleted >= Self.minItems && 2 * deleted > items)
         }
+        // Known bug: ops/reference/known-bugs.md#needless-question-about-deletions
         if exceedsLimit(new.count, of: total) { return true }
         return self.tallies.contains { tally in
             let since = self.approvals.filter { $0.time >= tally.time }.map(\.id) + new
