@@ -17,6 +17,7 @@ extension Planner {
     }
 
     func resolveCycles(in draft: inout Draft) {
+        // Known bug: ops/reference/known-bugs.md#crossed-moves-with-an-ignored-name
         // A chain of renames would take one plan for each link.
         let blocked = draft.waits.filter { $0.dependency == .name(.local) }
         let links = Set(blocked.map(\.id)).intersection(blocked.map(\.target))
