@@ -52,7 +52,7 @@ import Wire
     /// Holds deletions however few they are.
     mutating func hold(_ ids: [EntryID]) { self.held = Set(self.held).union(ids).sorted() }
 
-    /// Ends the hold of deletions that the user has decided about, and starts counting anew.
+    /// Releases the deletions that the user has confirmed or restored, and resets the counts.
     mutating func release(_ ids: Set<EntryID>) {
         self.held.removeAll(where: ids.contains)
         (self.approvals, self.tallies) = ([], [])
