@@ -15,6 +15,12 @@ import Wire
     @Tag(3) @Limit(SyncNotesRequest.maxCount) case transferred(ItemState, ancestors: [ItemNumber])
     /// A change below these folders was refused, so the device's copies of them differ.
     @Tag(4) @Limit(SyncNotesRequest.maxCount) case refused(below: [ItemNumber])
+    /// These folders get new ETags, to find out whether the client syncs them. Release 0.3.0 can't
+    /// read this.
+    @Tag(5) @Limit(SyncNotesRequest.maxCount) case probed([ItemNumber])
+
+    /// How many folders one deletion probes at once.
+    package static let maxProbedCount = 4_000
 }
 
 /// An item at one moment. See `Item` for the members.
@@ -57,4 +63,6 @@ import Wire
     package var complete = VersionID(rawValue: 0)
     /// Identifies the last refusal of a change below the folder.
     package var refusal: UInt64?
+    /// The request that probed the folder, unless the client has listed it since.
+    package var probe: UInt64?
 }

@@ -20,6 +20,10 @@ package struct ClusterView: Sendable {
     /// Names the groups that this edge can't reach, for the end of a message. It may be empty.
     package var outageNote: String { self.client.outageNote }
 
+    package func isSupportedByAllNodes(_ version: ClusterVersion) -> Bool {
+        self.client.isSupportedByAllNodes(version)
+    }
+
     package func hasReached(_ version: ClusterVersion, by deadline: Instant) async throws -> Bool {
         try await self.client.hasReached(version, by: deadline)
     }

@@ -93,6 +93,53 @@ def test_deleting_folders_takes_only_what_the_device_had_while_edges_die(cluster
     assert user.send("GET", f"files?path={user.name}/top")["files"] == count + 1
 
 
+@pytest.mark.parametrize("kind, was_synced", [
+    pytest.param(Device, False, marks=pytest.mark.ci), (Device, True), (OwnCloudDevice, False)])
+def test_deleting_a_folder_keeps_the_subfolders_that_the_device_does_not_sync(user, tmp_path, kind, was_synced):
+    for path in "stays", "top/old", "top/a/old", "top/a/b/old", "top/a/deselected/c/kept", "whole/a/b/old":
+        user.send("PUT", f"content/{user.name}/{path}?parents=true", b"text", status=201)
+    device = kind(tmp_path, "device", user)
+    if was_synced:
+        device.sync()
+    (tmp_path / "list").write_text("top/a/deselected\n")
+    device.command = [*kind.command, "--unsyncedfolders", tmp_path / "list"]
+    device.sync()
+    device.command = kind.command
+    assert "top/a/b/old" in device.paths() and "top/a/deselected" not in device.paths()
+
+    shutil.rmtree(device.folder / "top")
+    shutil.rmtree(device.folder / "whole")
+    device.sync()
+    assert user.send("GET", f"files?path={user.name}/top")["files"] == 1
+    assert user.send("GET", f"files?path={user.name}/top/a/deselected/c/kept")["size"] == 4
+    device.sync()
+    assert device.paths() == ["stays", "top", "top/a"]
+
+
+def test_a_folder_with_subfolders_can_be_replaced_by_a_file(user, tmp_path):
+    device = Device(tmp_path, "device", user)
+    for path in "stays", "top/a/b/old":
+        user.send("PUT", f"content/{user.name}/{path}?parents=true", b"text", status=201)
+    device.sync()
+    shutil.rmtree(device.folder / "top")
+    os.utime(device.write("top", "file"), (1e9, 1e9))
+    device.sync()
+    assert user.send("GET", f"files?path={user.name}/top")["size"] == 4
+    assert user.send("GET", f"files?path={user.name}")["folders"] == 0
+
+
+@pytest.mark.long
+def test_a_folder_with_more_subfolders_than_one_probe_takes_is_deleted(user, tmp_path):
+    device = Device(tmp_path, "device", user)
+    user.send("PUT", f"content/{user.name}/stays", b"text", status=201)
+    for number in range(4_500):
+        user.send("PUT", f"content/{user.name}/top/{number % 50}/{number}/file?parents=true", b"text", status=201)
+    device.sync(600)
+    shutil.rmtree(device.folder / "top")
+    device.sync(600)
+    assert device.paths() == ["stays"] and user.send("GET", f"files?path={user.name}")["folders"] == 0
+
+
 def test_owncloudcmd_syncs_two_devices_and_sends_only_changes(user, tmp_path):
     one, two = OwnCloudDevice(tmp_path, "one", user), OwnCloudDevice(tmp_path, "two", user)
     old = "plans/ä ö/old +%&.txt"

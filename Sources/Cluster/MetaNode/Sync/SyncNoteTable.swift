@@ -90,6 +90,7 @@ package struct SyncNoteTable: Sendable {
         /// only grows, because a listing in the same run takes it back.
         var unlistedIn: SyncRun?
         var refusal: UInt64?
+        var probe: UInt64?
     }
 
     /// The number of folders in a generation. Two generations are kept. Dropping a whole one,
@@ -107,6 +108,8 @@ package struct SyncNoteTable: Sendable {
     private var olderThrough: UInt64
     /// The last request whose listings may be missing.
     private var lostThrough: UInt64
+    /// The folders that were probed since the last run began.
+    private var probedCount = 0
     /// These may be evicted one by one, since a missing copy only counts as unseen.
     private var copies = SieveCache<Key, Copy>(capacityBytes: 12 << 20)
 
@@ -135,6 +138,7 @@ package struct SyncNoteTable: Sendable {
             case .refused(let folders):
                 let sequence = self.sequence
                 for folder in folders { self.updateCopy(key(folder)) { $0.refusal = sequence } }
+            case .probed(let folders): self.noteProbe(of: folders.map(key))
             }
         }
         let run = self.run(request.ancestors.map(key))
@@ -150,11 +154,24 @@ package struct SyncNoteTable: Sendable {
         // Positions of different epochs can't be compared, and a move loses the listings.
         guard run.start.epoch == key.epoch, run.start.sequence > latest else { return }
         self.updateFolder(key) { $0.run = run }
+        self.probedCount = 0
+    }
+
+    /// Drops a probe if the next run would list more folders than the table keeps. That run would
+    /// be lost, and so would all after it. The deletion is simply probed in a later run.
+    private mutating func noteProbe(of folders: [Key]) {
+        guard self.probedCount + folders.count <= Self.generationCount / 2 else { return }
+        self.probedCount += folders.count
+        let sequence = self.sequence
+        for key in folders {
+            self.updateCopy(key) { ($0.refusal, $0.probe) = (sequence, sequence) }
+        }
     }
 
     private mutating func noteListing(of folder: ItemState, _ key: Key, in run: SyncRun?) {
         let listing = Listing(sequence: self.sequence, folder: folder)
         self.updateFolder(key) { $0.listing = listing }
+        if self.copies.peek(key)?.probe != nil { self.updateCopy(key) { $0.probe = nil } }
         // A client lists before it transfers, so that transfer was a late note of an earlier run.
         if run != nil, self.copies.peek(key)?.unlistedIn == run {
             self.updateCopy(key) { $0.unlistedIn = nil }
@@ -225,7 +242,7 @@ package struct SyncNoteTable: Sendable {
         guard let copy = self.copies.value(for: key) else { return notes }
         notes.revision = copy.revision
         notes.complete = max(copy.complete, copy.unlistedIn?.change ?? copy.complete)
-        notes.refusal = copy.refusal
+        (notes.refusal, notes.probe) = (copy.refusal, copy.probe)
         return notes
     }
 }

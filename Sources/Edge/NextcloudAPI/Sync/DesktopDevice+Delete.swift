@@ -18,23 +18,33 @@ extension DesktopDevice {
     ///
     /// The user deleted the device's copy. Files that others have written since remain, with their
     /// ancestors, as if they had arrived just after the deletion. The client downloads them in its
-    /// next sync run.
+    /// next sync run. Subfolders that it doesn't sync remain too.
     ///
-    /// - Throws: Status 412 if the client must list the item again first.
+    /// - Throws: Status 412 if the client must list the item again first, or 423 after a
+    ///   `FolderProbe`.
     func delete(_ located: LocatedItem, at target: DAVTarget) async throws {
         let item = located.item
         let page = try await self.notes.send(
             reading: Array(located.ancestors.suffix(2)), below: located.ancestors,
             deadline: self.request.deadline)
         guard let run = page.run, let notes = page.items.last else { throw DAVProblem.unknownRun }
-        switch SyncEvidence(run, page.items).verdict(on: ItemState(item), notes) {
+        var probe = FolderProbe(located, page, of: self)
+        let evidence = SyncEvidence(run, page.items)
+        switch evidence.verdict(on: ItemState(item), notes, hasSubfolders: probe != nil) {
         case .unseen: throw DAVProblem.unseen
         case .seen: break
         case .folderSeen(let evidence):
             var parts: [Part] = []
-            guard try await self.collect(&parts, in: target.ancestors, from: evidence) else {
-                return try await self.delete(parts, of: item)
+            if try await probe?.isListed(item, notes, at: target.ancestors) ?? true,
+                try await self.collect(&parts, in: target.ancestors, from: evidence, &probe)
+            {
+                break
             }
+            guard let probe, probe.isNeeded else { return try await self.delete(parts, of: item) }
+            // Otherwise the parts wait, so that the folder goes to the trash in one piece.
+            if probe.isLarge, !parts.isEmpty { try await self.delete(parts, of: item) }
+            try await probe.send()
+            throw DAVProblem.probed
         }
         // The device has seen all of it. The condition keeps a file that arrives after this check
         // from being deleted too.
@@ -46,21 +56,28 @@ extension DesktopDevice {
     ///
     /// - Parameter ancestors: The path of item numbers that ends with the folder.
     private func collect(
-        _ parts: inout [Part], in ancestors: [ItemNumber], from evidence: SyncEvidence
+        _ parts: inout [Part], in ancestors: [ItemNumber], from evidence: SyncEvidence,
+        _ probe: inout FolderProbe?
     ) async throws -> Bool {
         var isAllSeen = true
         var children = Children(device: self, ancestors: ancestors, run: evidence.run)
         while let (child, notes) = try await children.next() {
-            switch evidence.verdict(on: ItemState(child), notes) {
+            let path = ancestors + [child.number]
+            var verdict = evidence.verdict(
+                on: ItemState(child), notes, hasSubfolders: probe != nil && child.hasSubfolders)
+            if child.isFolder, verdict != .unseen,
+                try await probe?.isListed(child, notes, at: path) == false
+            {
+                verdict = .unseen
+            }
+            switch verdict {
             case .unseen:
                 isAllSeen = false
                 continue
             case .seen: break
             case .folderSeen(let evidence):
                 var inner: [Part] = []
-                guard
-                    try await self.collect(&inner, in: ancestors + [child.number], from: evidence)
-                else {
+                guard try await self.collect(&inner, in: path, from: evidence, &probe) else {
                     parts += inner
                     isAllSeen = false
                     continue

@@ -100,11 +100,20 @@ struct DesktopDevice: SyncDevice {
     ///
     /// The client has deleted the folder, but it survived because it holds items that the device
     /// had not seen.
+    ///
+    /// - Throws: Status 423 if the deletion waits for a `FolderProbe`. The client ignores the
+    ///   deletion's status, and uploads the file anyway.
     func prepareForFile(at target: DAVTarget) async throws -> DAVTarget {
         guard let located = target.located, located.item.isFolder, !target.path.names.isEmpty,
-            ClientQuirks(self.request.head).matches(located, by: target.path),
-            try await self.run(thatListed: located) != nil,
-            case let label = " (conflicted copy \(located.item.number))",
+            ClientQuirks(self.request.head).matches(located, by: target.path)
+        else { return target }
+        let number = located.item.number
+        let page = try await self.notes.send(
+            reading: [number], below: located.ancestors, deadline: self.request.deadline)
+        guard let run = page.run, let notes = page.items.first else { return target }
+        if notes.probe ?? 0 > run.start.sequence { throw DAVProblem.probed }
+        guard notes.listed != nil,
+            case let label = " (conflicted copy \(number))",
             let name = ItemName(
                 located.item.name.description.prefix(
                     bytes: CatalogLimits.itemNameBytes.upperBound - label.utf8.count) + label)
@@ -204,6 +213,9 @@ extension DAVProblem {
     /// The leader lacks some of the client's listings. The client lists again and retries.
     static let unknownRun = DAVProblem(
         .preconditionFailed, "The sync was interrupted on the server. Sync again")
+    /// See `FolderProbe`.
+    static let probed = DAVProblem(
+        .locked, "Checking which subfolders this device syncs. The next sync deletes the folder")
 }
 
 extension Error {

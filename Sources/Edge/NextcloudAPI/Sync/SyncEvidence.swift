@@ -7,7 +7,8 @@ import ClusterClient
 /// from the one in its journal. Then it transfers files, and deletes without a condition. These
 /// rules supply the condition:
 ///
-/// - The device has all of a folder that the client didn't list in this run, as of the run's start.
+/// - The device has all of a folder that the client didn't list in this run, as of the run's start,
+///   if it syncs that folder at all. `FolderProbe` finds that out.
 /// - The device has the files that the client downloaded or uploaded, and their ancestors.
 /// - The client compares the item that it deletes and its children, but misses deeper changes.
 package struct SyncEvidence: Equatable, Sendable {
@@ -37,13 +38,18 @@ package struct SyncEvidence: Equatable, Sendable {
     }
 
     /// Returns how much the device has seen of an item.
-    package func verdict(on item: ItemState, _ notes: ItemNotes) -> Verdict {
+    ///
+    /// - Parameter hasSubfolders: If so, the verdict is never `.seen`, since the device may not
+    ///   sync them.
+    package func verdict(
+        on item: ItemState, _ notes: ItemNotes, hasSubfolders: Bool = false
+    ) -> Verdict {
         var complete = self.complete
         if item.isFolder, notes.listed == nil { complete = max(complete, self.run.change) }
         // A folder that has moved here since may bring old files that the device has never had.
         complete = item.revision <= complete ? max(complete, notes.complete) : notes.complete
         guard item.revision <= max(complete, notes.revision, self.compared) else { return .unseen }
-        guard item.isFolder, item.change > complete else { return .seen }
+        guard item.isFolder, hasSubfolders || item.change > complete else { return .seen }
         var inner = self
         inner.complete = complete
         inner.compared = (self.isBelowTarget ? nil : notes.listed) ?? VersionID(rawValue: 0)

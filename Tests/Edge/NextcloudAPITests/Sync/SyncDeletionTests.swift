@@ -57,6 +57,17 @@ import Testing
             try await self.expectOnlyNew()
         }
 
+        /// Returns the ETags of the items in these folders, by their paths.
+        func etags(in folders: String...) async throws -> [String: String] {
+            var etags: [String: String] = [:]
+            for folder in folders {
+                for entry in try await self.next.list(self.top + folder).dropFirst() {
+                    etags[String(entry.path.dropFirst(self.top.count))] = entry["d:getetag"]
+                }
+            }
+            return etags
+        }
+
         func expectOnlyNew() async throws {
             expectEqual(
                 try await self.owner.list("top/f/a/b").map(\.path), ["top/f/a/b/", "top/f/a/b/new"])
@@ -121,6 +132,64 @@ import Testing
         try Self.run(isShared: isShared) { device in
             try await device.next.expect(201, "PUT \(device.top)f/a/b/sent", "sent")
             try await device.deleteAllButNew()
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `a subfolder that the client doesn't list after a probe stays`(isShared: Bool) throws {
+        try Self.run(isShared: isShared) { device in
+            try await device.owner.create("top/f/a/kept/", "top/f/a/kept/file", "top/f/c/")
+            let before = try await device.etags(in: "", "f", "f/a")
+            try await device.beginRun()
+            try await device.delete(423)
+            try await device.owner.expectFile("top/f/a/b/old", "old")
+
+            try await device.beginRun()
+            let after = try await device.etags(in: "", "f", "f/a")
+            expectEqual(after.count, 5)
+            expectEqual(after.filter { before[$0.key] == $0.value }, [:])
+            try await device.list("f/a/b", "f/c")
+            try await device.delete(204)
+            expectEqual(try await device.owner.list("top/f").map(\.path), ["top/f/", "top/f/a/"])
+            expectEqual(
+                try await device.owner.list("top/f/a").map(\.path), ["top/f/a/", "top/f/a/kept/"])
+            try await device.owner.expectFile("top/f/a/kept/file", "old")
+        }
+    }
+
+    @Test func `a folder that the client has listed after a probe is probed again`() throws {
+        try Self.run { device in
+            try await device.beginRun()
+            try await device.delete(423)
+            // The user has restored the folder, and the client records the new ETags.
+            try await device.beginRun()
+            try await device.list("f", "f/a", "f/a/b")
+            try await device.beginRun()
+            try await device.list("f")
+            try await device.delete(423)
+        }
+    }
+
+    @Test func `a virtual folder that the client never lists is deleted whole`() throws {
+        try Self.run { device in
+            for status in [423, 204] {
+                try await device.beginRun()
+                try await device.delete(status)
+            }
+            expectEqual(try await device.owner.list("top").map(\.path), ["top/"])
+        }
+    }
+
+    @Test func `a file waits for the probe of the folder that it replaces`() throws {
+        try Self.run { device in
+            try await device.beginRun()
+            try await device.delete(423)
+            try await device.next.expect(423, "PUT top/f", "file")
+            try await device.beginRun()
+            try await device.list("f", "f/a", "f/a/b")
+            try await device.delete(204)
+            try await device.next.expect(201, "PUT top/f", "file")
+            expectEqual(try await device.owner.list("top").map(\.path), ["top/", "top/f"])
         }
     }
 
@@ -200,6 +269,9 @@ import Testing
             _ = try await laptop.at(0).list("top")
             try await laptop.at(1).expect(412, "DELETE top/f")
             _ = try await laptop.at(2).list("top", "d:getetag oc:data-fingerprint")
+            try await laptop.at(0).expect(423, "DELETE top/f")
+            _ = try await laptop.at(2).list("top", "d:getetag oc:data-fingerprint")
+            for folder in ["f", "f/a", "f/a/b"] { _ = try await laptop.list("top/" + folder) }
             try await laptop.at(0).expect(204, "DELETE top/f")
             try await laptop.at(1).expect(404, "GET top/f/a/b/new")
         }

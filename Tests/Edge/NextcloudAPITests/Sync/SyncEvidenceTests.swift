@@ -196,6 +196,17 @@ import Wire
         #expect(self.send(reading: [self.outer]).items == [ItemNotes()])
     }
 
+    @Test func `a run's probes can't make the next run list more than the table keeps`() {
+        func isProbed(from first: UInt64) -> Bool {
+            let numbers = first..<first + UInt64(SyncNote.maxProbedCount)
+            let probe = SyncNote.probed(numbers.map { ItemNumber(rawValue: $0) })
+            return self.send(probe, reading: [Self.folder(first, change: 1)]).items[0].probe != nil
+        }
+        #expect([10_000, 20_000, 30_000].map(isProbed) == [true, true, false])
+        self.list(self.root)
+        #expect(isProbed(from: 30_000))
+    }
+
     // MARK: Verdicts
 
     @Test func `a folder's listing proves nothing of files in a folder that moves into it`() {
