@@ -55,7 +55,12 @@ public enum MailError: Error, Equatable, Sendable, CustomStringConvertible {
         "5.1.7", "5.1.8",  // The sender's address is invalid.
         "5.7.57", "5.7.64",  // Exchange doesn't relay for this machine.
         "5.2.252", "5.7.60",  // Exchange doesn't let this account send from that address.
+        "5.4.5",  // The account has reached Gmail's daily limit.
     ]
+
+    /// The beginnings of the enhanced status codes that blame the recipient or the message. Any
+    /// other refusal, such as Exim's `550 relay not permitted`, may end when somebody fixes it.
+    private static let finalStatuses = ["5.1.", "5.2.", "5.3.4", "5.6."]
 
     /// Classifies a reply of 400 or more to the recipient or to the message.
     ///
@@ -65,14 +70,15 @@ public enum MailError: Error, Equatable, Sendable, CustomStringConvertible {
         // Exchange also says 5.2.0 of a wrong sender. To a recipient, it is about their mailbox.
         if Self.senderStatuses.contains(status) || status == "5.2.0" && !isForRecipient {
             self = .senderRefused(status: status)
-        } else if code == 421 || isForRecipient && (code == 530 || code == 554) {
+        } else if code == 421 || isForRecipient && code == 530 {
             // The server is shutting down (RFC 5321 §3.8), or our own settings are wrong.
             self = .refused(code: code)
-        } else if code < 500 || isForRecipient && status.hasBytePrefix("5.7.") {
-            // A policy may forbid this recipient, or relaying for us until somebody fixes that.
-            self = .deferred(code: code)
         } else {
-            self = .rejected(code: code)
+            // A policy against a message is a spam filter. One against a recipient may be against
+            // relaying for us.
+            let final = Self.finalStatuses + (isForRecipient ? [] : ["5.7."])
+            let isFinal = code >= 500 && final.contains { status.hasBytePrefix($0) }
+            self = isFinal ? .rejected(code: code) : .deferred(code: code)
         }
     }
 

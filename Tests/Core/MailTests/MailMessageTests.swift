@@ -26,7 +26,7 @@ import Testing
         #expect(Mailbox(text) == nil)
     }
 
-    /// The lines are those of Microsoft 365, Exchange and Postfix.
+    /// The lines are those of Microsoft 365, Exchange, Postfix, Exim, Amazon SES and Gmail.
     @Test(
         arguments: [
             ("550 5.7.64 Tena", true, .senderRefused(status: "5.7.64")),
@@ -37,9 +37,12 @@ import Testing
             ("550 5.7.1 Unabl", true, .deferred(code: 550)),
             ("450 4.2.0 Greyl", true, .deferred(code: 450)),
             ("451 4.3.0 Error", false, .deferred(code: 451)),
-            ("554 5.7.1 Relay", true, .refused(code: 554)),
+            ("554 5.7.1 Relay", true, .deferred(code: 554)),
+            ("550 relay not p", true, .deferred(code: 550)),
+            ("554 Message rej", false, .deferred(code: 554)),
+            ("550 5.4.5 Daily", false, .senderRefused(status: "5.4.5")),
             ("421 4.3.2", false, .refused(code: 421)),
-            ("550 5.1.1 <5.7.", true, .rejected(code: 550)), ("550", true, .rejected(code: 550)),
+            ("550 5.1.1 <5.7.", true, .rejected(code: 550)), ("550", true, .deferred(code: 550)),
             ("550 5.2.0 Mailb", true, .rejected(code: 550)),
             ("554 5.7.1 Spam", false, .rejected(code: 554)),
         ] as [(String, Bool, MailError)])

@@ -60,7 +60,7 @@ class MailServer:
         if not session.authenticated:
             return "530 Authentication required"
         if address.startswith("unknown@"):
-            return "550 Private text"
+            return "550 5.1.1 Private text"
         if "RCPT" in self.refusals:
             return self.refusals["RCPT"]
         envelope.rcpt_tos.append(address)
