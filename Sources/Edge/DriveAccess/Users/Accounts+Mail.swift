@@ -20,6 +20,16 @@ extension Accounts {
         return try await self.config().sendsMail ? address : nil
     }
 
+    /// Removes an address that a thief may have set, when the account is reset. They could
+    /// otherwise take it over again with *Forgot password*.
+    func removeRecentAddress(of name: UserName) async throws {
+        let user = try await self.find(UserQuery(name))
+        guard user?.hasRecentAddress(at: self.cluster.clock.time) == true else { return }
+        var changes = UserChanges()
+        changes.email = ""
+        try await self.change(name, changes)
+    }
+
     /// Sends a link that confirms the address in a user's profile.
     ///
     /// - Throws: `.badEmail`, or `.tooMuchMail`.

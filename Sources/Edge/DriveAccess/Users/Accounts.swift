@@ -417,6 +417,7 @@ package struct Accounts: Sendable {
         }
         // The operator resets passwords for users who are locked out, so turn off two-factor too.
         if case .clusterOperator = self.credential {
+            try await self.removeRecentAddress(of: name)
             try await self.removeTwoFactor(of: name)
         }
     }
@@ -441,6 +442,7 @@ package struct Accounts: Sendable {
         case .hasIdentity: throw AccountError.noPassword
         }
         if isReset {
+            try await self.removeRecentAddress(of: name)
             let drives = try await self.drives(of: name).filter { !known.contains($0) }
             try await self.audit(.passwordReset, name: name.text, in: drives)
         }

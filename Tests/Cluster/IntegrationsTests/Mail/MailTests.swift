@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import Cryptography
+import DriveAccess
 import Formats
 import HTTPSyntax
 import Health
@@ -92,16 +93,34 @@ import Testing
         }
     }
 
-    @Test func `a reset isn't mailed to an address that has just changed`() throws {
+    @Test(arguments: [false, true])
+    func `a reset removes an address that has just changed`(isByOperator: Bool) throws {
         try MailFixture.run { world in
-            let change: JSONValue = ["email": .text(MailFixture.unused)]
+            let (ada, change) = (world.ada, ["email": .text(MailFixture.unused)] as JSONValue)
             expectTrue(try await world.ben.request("PATCH me", change).isSuccess)
             // This confirms the address, as the link in a mail to it would.
-            try await world.ada.expect(204, "PATCH users/ben", change)
-            try await world.ada.expect(201, "POST users/ben/invitation").has(["mailed_to": .null])
-            try await world.ada.wait(.seconds(5))
-            expectTrue(
-                !world.subjects(to: MailFixture.unused).contains { $0.contains("invitation") })
+            try await ada.expect(204, "PATCH users/ben", change)
+            if isByOperator {
+                let (admin, ben) = (
+                    ada.testbed.cluster.makeOperator(), try #require(UserName("ben"))
+                )
+                try await ada.testbed.cluster.operate {
+                    try await admin.withAccounts { try await $0.setPassword("brand new", of: ben) }
+                }
+            } else {
+                let invitation = try await ada.expect(201, "POST users/ben/invitation")
+                    .has(["mailed_to": .null])
+                try await ada.anonymous.expect(
+                    201, "POST invitations",
+                    [
+                        "username": "ben", "token": invitation.value("token"),
+                        "password": "brand new",
+                    ])
+            }
+            try await world.askForReset()
+            try await ada.wait(.seconds(5))
+            let subjects = world.subjects(to: MailFixture.unused)
+            expectEqual(subjects.filter { $0.contains("invitation") || $0 == Self.reset }, [])
         }
     }
 

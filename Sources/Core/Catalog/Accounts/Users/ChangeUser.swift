@@ -32,9 +32,11 @@ import Wire
         }
         let before = user
         self.changes.apply(to: &user)
-        if user.email != before.email, !self.changes.confirmsEmail,
-            try entry.view.clusterVersion() >= .release04
-        {
+        if user.email != before.email {
+            let isRecorded = try entry.view.clusterVersion() >= .release04
+            user.emailChanged = isRecorded && !self.changes.confirmsEmail ? entry.now : nil
+        } else if user.isEmailConfirmed, !before.isEmailConfirmed, before.emailChanged != nil {
+            // Only now does the former address hear of it, and the new one get any mail.
             user.emailChanged = entry.now
         }
         if user != before { try entry.set(user) }

@@ -37,15 +37,20 @@ import Wire
     public var identity: LinkedIdentity?
     /// The latest values of `SessionOptions.network`, where others' wrong passwords cause no delay.
     @Limit(Self.maxNetworks) public var networks: [UInt64] = []
-    /// When the user last changed `email` themselves.
+    /// When the user last changed `email` themselves, or confirmed such a change.
     public var emailChanged: Timestamp?
 
     static let maxNetworks = 16
 
-    /// Returns where an invitation is mailed to. Whoever has taken an account over would have set
-    /// their own address, so one that has changed in the last week gets none.
+    /// Returns whether the user has changed their address in the last week, as whoever has taken
+    /// the account over would have done.
+    public func hasRecentAddress(at now: Timestamp) -> Bool {
+        !self.email.isEmpty && self.emailChanged.map { now - $0 < .days(7) } == true
+    }
+
+    /// Returns where an invitation is mailed to.
     public func invitationAddress(at now: Timestamp) -> EmailAddress? {
-        self.emailChanged.map { now - $0 < .days(7) } == true ? nil : self.confirmedEmail
+        self.hasRecentAddress(at: now) ? nil : self.confirmedEmail
     }
 
     /// The address that signs the user in, provided that they also hold its claim (`ClaimEmail`).
