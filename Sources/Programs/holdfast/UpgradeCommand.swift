@@ -1,5 +1,6 @@
 import APIDocuments
 import Catalog
+import DriveAccess
 import Node
 import Settings
 
@@ -30,7 +31,9 @@ enum UpgradeCommand {
                 + "features. This can't be undone. It fails if any node, up or down, last ran "
                 + "an older release"
         ) { call in
-            let version = try await call.cluster().confirmUpgrade()
+            let admin = try await call.cluster()
+            let version = try await admin.confirmUpgrade()
+            try await admin.withAccounts { try await $0.encryptEventTargets() }
             Results.write("cluster version: \(version)", json: ["clusterVersion": version.rawValue])
         }
     ]

@@ -9,6 +9,7 @@ from standardwebhooks import Webhook
 
 from s3.client import connect
 from support.cluster import PROGRAM, Cluster, wait_for
+from support.recordings import STORED, confirm_upgrade, unpacked
 from support.webhook_receiver import Receiver
 
 CONFIGURATION = {
@@ -73,3 +74,12 @@ def test_every_way_to_change_an_object_sends_a_signed_record(tmp_path):
         assert {item["key"] for item in objects} == {"a/red+flower%2B.jpg"}
         assert objects[0]["eTag"] == etag.strip('"')
         assert [item["sequencer"] for item in objects] == sorted({item["sequencer"] for item in objects})
+
+
+def test_confirming_the_upgrade_encrypts_the_urls_of_earlier_targets(tmp_path):
+    archive = STORED / "0.3.0.tar.xz"
+    with unpacked(archive, tmp_path), Cluster(tmp_path / "cluster", nodes=4) as cluster:
+        cluster.admin("config", "set", "bucket_events", "targets=app http://app.example/hush")
+        assert "http://app.example/hush" in cluster.admin("config", "list", "bucket_events")
+        confirm_upgrade(cluster)
+        assert "http://app.example/(encrypted)" in cluster.admin("config", "list", "bucket_events")

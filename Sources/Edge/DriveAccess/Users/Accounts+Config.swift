@@ -9,6 +9,13 @@ extension Accounts {
         try await self.cluster.config(deadline: self.deadline)
     }
 
+    /// Encrypts the URLs of event targets that release 0.3.0 has stored in the clear.
+    package func encryptEventTargets() async throws {
+        let lines = try await self.config()[.bucketEvents]["targets"]
+        guard !EventTarget.hidingPaths(in: lines).urls.isEmpty else { return }
+        try await self.change(.bucketEvents, ["targets": lines])
+    }
+
     /// Changes some fields of a section, all or none.
     ///
     /// - Parameter changes: The new values, including the secret in plain text. An empty one
