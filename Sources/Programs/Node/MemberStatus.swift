@@ -343,10 +343,10 @@ final class MemberStatus: AdminSource {
         gauges.add(await self.report(includingKeys: false))
         let health = HealthMonitor(self.cluster)
         gauges.add(health.latest, problems: health.problems ?? [])
-        if let backup = self.cluster.backupStatus {
+        if let time = self.cluster.backupStatus?.lastGoodTime {
             gauges.set(
                 "holdfast_backup_last_success_timestamp_seconds",
-                to: UInt64(clamping: backup.time.milliseconds / 1_000),
+                to: UInt64(clamping: time.milliseconds / 1_000),
                 "When the last complete backup began.")
         }
         return self.process.exposition + gauges.exposition

@@ -195,6 +195,7 @@ package struct NodeOptions: Sendable {
     package mutating func read(_ sources: SettingSources) throws {
         for setting in NodeSetting.all { try setting.read(sources, &self) }
         if !self.founding.peers.isEmpty { self.placement.replacesNodes = true }
+        self.backups.proxies = ProxySettings(ofProcess: sources.variables)
         if let destination = self.backups.destination {
             do {
                 let location = try RepositoryLocation(destination, variables: sources.variables)

@@ -49,18 +49,13 @@ package struct ClientSettings: Sendable {
         checked.maxUploadBytesPerSecond = try sources.rate("upload-limit", atLeast: minLimit)
         checked.maxDownloadBytesPerSecond = try sources.rate("download-limit", atLeast: minLimit)
         checked.stateDirectory = Self.stateDirectory(variables)
-        checked.http.proxies = Self.proxies(variables)
+        checked.http.proxies = ProxySettings(ofProcess: variables)
         self.options = checked
         self.authorities = try sources.find("ca").map { found in
             try TypedFileError.naming(found.value) {
                 try TypedText.text(of: Self.contents(found, files), mayGuess: true)
             }
         }
-    }
-
-    /// Reads the proxy variables. Unlike for curl, `no_proxy` defaults to this machine.
-    package static func proxies(_ variables: [String: String]) -> ProxySettings {
-        ProxySettings(["NO_PROXY": "localhost,127.0.0.0/8,::1"].merging(variables) { $1 })
     }
 
     /// Returns the access key if one is set, otherwise the session saved by `holdfast login`.

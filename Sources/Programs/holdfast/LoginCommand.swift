@@ -94,7 +94,7 @@ enum LoginCommand {
         let security = try ClientCommand.security(edges, authorities: authorities)
         func client(_ credentials: FileClientOptions.Credentials) -> FileClient {
             var wanted = FileClientOptions(edges: edges, credentials)
-            wanted.http.proxies = ClientSettings.proxies(variables)
+            wanted.http.proxies = ProxySettings(ofProcess: variables)
             RetryNotice(environment).attach(to: &wanted)
             return FileClient(
                 environment, loop: environment.loops[0], options: wanted, security: security)

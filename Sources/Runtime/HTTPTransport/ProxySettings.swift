@@ -18,6 +18,11 @@ public struct ProxySettings: Equatable, Sendable {
         self.variables = variables.filter { names.contains($0.key) && !$0.value.isEmpty }
     }
 
+    /// Reads a process's environment. Unlike for curl, `no_proxy` defaults to this machine.
+    public init(ofProcess variables: [String: String]) {
+        self.init(["NO_PROXY": "localhost,127.0.0.0/8,::1"].merging(variables) { $1 })
+    }
+
     /// Returns the proxy for a server, or `nil` to connect directly.
     ///
     /// - Throws: `.proxy` if the variable that applies is invalid, so that no traffic bypasses it.

@@ -12,7 +12,8 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from support.cluster import wait_for
+from s3.client import connect
+from support.cluster import Cluster, wait_for
 
 # The address from which the proxy connects.
 PROXY_SOURCE = "127.0.0.77"
@@ -69,6 +70,19 @@ def test_every_connection_goes_through_the_proxy(cluster, owner, laptop, proxy, 
         assert sources == {PROXY_SOURCE}
         laptop.run("ls", no_proxy="example.com, 127.0.0.0/8")
         assert sources == {PROXY_SOURCE, "127.0.0.1"}
+
+
+def test_backups_reach_their_bucket_through_the_proxy(cluster, tmp_path, proxy, monkeypatch):
+    connect(cluster).create_bucket(Bucket="behind-proxy")
+    with observed(cluster.url(scheme="http")) as (url, sources):
+        variables = {"AWS_ENDPOINT_URL": url, "AWS_ACCESS_KEY_ID": cluster.env["AWS_ACCESS_KEY_ID"], "http_proxy": proxy,
+                     "AWS_SECRET_ACCESS_KEY": cluster.env["AWS_SECRET_ACCESS_KEY"], "no_proxy": "example.com"}
+        for name, value in variables.items():
+            monkeypatch.setenv(name, value)
+        with Cluster(tmp_path / "source", nodes=1) as source:
+            source.admin("backup", "init", "--to", "s3://behind-proxy", "--interval", "4s", input="")
+            wait_for("a scheduled backup", lambda: "backup created" in (source.directory / "node-1/log").read_text())
+    assert sources == {PROXY_SOURCE}
 
 
 def test_errors_name_the_proxy_but_not_its_password(owner, proxy):

@@ -46,6 +46,8 @@ extension BackupRun {
             active: state.hasRecoveryKeys ? state.active ?? self.masterKeys.ids[0] : nil,
             history.status.recoveryKey,
             dropped: isShared ? [] : state.retired.filter { self.masterKeys[$0] == nil },
+            keepsRecoveryFiles: !self.isRecoveryKeyTyped
+                && history.status.recoveryKey?.isConfirmed != true,
             under: history.hold)
         history.destination.hasRecoveryKey = history.status.recoveryKey != nil
         return corrupt

@@ -44,6 +44,9 @@ package struct BackupRun: Sendable {
     package var allowsDataDisk = false
     /// Replaces the cluster's recovery key.
     package var newRecoveryKey: RecoveryRecipient?
+    /// Whether the operator has shown that they have the key. Until then the former one still opens
+    /// the earlier backups, since it may be the only one that they have saved.
+    package var isRecoveryKeyTyped = false
     /// Called if the destination has a later backup of this cluster than the cluster knows.
     package var didGoBackInTime: @Sendable () async throws -> Void = {}
 
@@ -195,8 +198,7 @@ package struct BackupRun: Sendable {
         let (time, storage) = (self.cluster.clock.time, try await self.storage.forWriting())
         let (lockedUntil, state) = (storage.lockedUntil, try await self.clusterState())
         let (isNew, isOnDataDisk) = try await self.checkDestination(
-            state.status,
-            isUnattended: interval != nil && self.cluster.node != CommandProposer.operatorNode)
+            state.status, isUnattended: self.isUnattended(interval))
         try await self.requireOutsideCluster()
         // Views check the master keys, which a new repository needs first. Otherwise they wait for
         // the scrub, because they pin disk space.
@@ -205,7 +207,10 @@ package struct BackupRun: Sendable {
             storage, of: self.id, masterKeys: self.masterKeys, environment: self.environment)
         let history = BackupHistory(of: repository, in: state.status, self, under: hold)
         history.remember(try await self.aliases())
-        if state.hasRecoveryKeys { history.destination.isOnDataDisk = isOnDataDisk }
+        // A node knows only its own disks, so only the operator's command can take that back.
+        if state.hasRecoveryKeys, isOnDataDisk || !self.isUnattended(interval) {
+            history.destination.isOnDataDisk = isOnDataDisk
+        }
         if !self.adoptsForeign { try history.requireLock() }
         let (scrub, previous) = try await self.prepare(
             repository, history, store, state, isNew: isNew)
@@ -249,6 +254,10 @@ package struct BackupRun: Sendable {
             foreign: history.head.foreign)
     }
 
+    private func isUnattended(_ interval: Duration?) -> Bool {
+        interval != nil && self.cluster.node != CommandProposer.operatorNode
+    }
+
     /// Checks that the destination still has the packs on which a new backup relies.
     private func confirm(
         _ packs: PackWriter, and blobs: BlobIndex, _ history: BackupHistory
@@ -277,13 +286,13 @@ package struct BackupRun: Sendable {
             later == nil ? try await repository.removeForgedBackups(under: history.hold) : []
         let foreign = history.head.foreign
         try await history.list()
-        if foreign == nil, history.head.foreign != nil {
-            try await self.didGoBackInTime()
+        // Once it is known, each further foreign backup may be a running clone's.
+        if foreign == nil, history.head.foreign != nil { try await self.didGoBackInTime() }
+        if history.head.foreign != foreign, history.head.foreign != nil {
             // The operator may have replaced the recovery key in the time that was lost.
-            let files = try await repository.storage.originals(
-                in: repository.root + RepositoryFormat.keys
-            ).filter { Repository.isKeyFile($0) && MasterKeyID($0) == nil }
-            if files.contains(where: { $0 != history.status.recoveryKey?.fileName }) {
+            if try await Repository.hasRecoveryKey(
+                otherThan: history.status.recoveryKey, in: repository.storage, at: repository.root)
+            {
                 history.status.recoveryKey = nil
             }
             try await history.record()

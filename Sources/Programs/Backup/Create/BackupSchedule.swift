@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import Cryptography
+import HTTPTransport
 import IORuntime
 import Primitives
 import Synchronization
@@ -26,6 +27,8 @@ package struct BackupSchedule: Sendable {
     package var verifyPeriod = Duration.seconds(30 * 86_400)
     /// The parsed `destination`.
     package var location: RepositoryLocation?
+    /// For the destination that the cluster has stored.
+    package var proxies = ProxySettings()
     /// See `BackupRun.dataDirectories` and `allowsDataDisk`.
     package var dataDirectories: [String] = []
     package var allowsDataDisk = false
@@ -159,7 +162,7 @@ package struct BackupSchedule: Sendable {
         guard self.isConfigured, context.cluster.backupStatus != nil else { return }
         do {
             let found = try await RepositoryLocation.configured(
-                in: context.cluster, context.masterKeys())
+                in: context.cluster, context.masterKeys(), proxies: self.proxies)
             (self.location, self.interval) = (found?.location, found?.interval ?? self.interval)
         } catch BackupError.cluster {
             // The last known values stand. Other checks report a group that is down.
@@ -209,7 +212,7 @@ package struct BackupSchedule: Sendable {
     package func test(_ context: Context) async throws -> [ConfigFinding] {
         var configured = self
         configured.location = try await RepositoryLocation.configured(
-            in: context.cluster, context.masterKeys())?.location
+            in: context.cluster, context.masterKeys(), proxies: self.proxies)?.location
         var findings: [ConfigFinding] = []
         for schedule in [configured, self] {
             guard let run = try await schedule.makeRun(context, State(), { _ in }) else { continue }
@@ -246,7 +249,7 @@ package struct BackupSchedule: Sendable {
         let (status, logger) = (try await run.status(), context.logger)
         guard try await self.isDue(run, status) else { return }
         var run = run
-        if status?.recoveryKey == nil { run.newRecoveryKey = self.recoveryKey?.recipient }
+        run.newRecoveryKey = try await self.keyToAdopt(run, status)
         run.report("starting")
         func prune(freesSpace: Bool, for upcoming: Timestamp? = nil) async throws {
             var retention = self.retention
@@ -286,6 +289,21 @@ package struct BackupSchedule: Sendable {
         if now >= nextSweep { nextSweep = now + Self.sweepPeriod }
     }
 
+    /// Returns the key of the node's settings if the cluster has none, and can store one.
+    ///
+    /// Another key in the destination has replaced this one in a time that the cluster has lost,
+    /// perhaps because it was stolen.
+    private func keyToAdopt(_ run: BackupRun, _ status: BackupStatus?) async throws
+        -> RecoveryRecipient?
+    {
+        guard let key = self.recoveryKey?.recipient, status?.recoveryKey == nil,
+            run.cluster.versions?.current ?? .first >= .release04
+        else { return nil }
+        let isReplaced = try await Repository.hasRecoveryKey(
+            otherThan: key, in: run.storage, at: "\(run.id)/")
+        return isReplaced ? nil : key
+    }
+
     private func isDue(_ run: BackupRun, _ status: BackupStatus?) async throws -> Bool {
         let names = try await run.storage.originals(in: "\(run.id)/\(RepositoryFormat.backups)")
             .filter(BackupRecord.isName)
@@ -300,11 +318,7 @@ package struct BackupSchedule: Sendable {
         else { return true }
         // Devices need to learn soon if the cluster has gone back in time.
         if head.foreign == nil, ![head.newest, head.pending].contains(names.last) { return true }
-        if self.recoveryKey != nil, status?.recoveryKey == nil,
-            run.cluster.versions?.current ?? .first >= .release04
-        {
-            return true
-        }
+        if try await self.keyToAdopt(run, status) != nil { return true }
         let age = run.cluster.clock.time - time
         // A backup that a wrong clock has dated in the future must not postpone the next one.
         return age >= self.interval || age < Self.checkPeriod * -2

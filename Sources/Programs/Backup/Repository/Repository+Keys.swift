@@ -51,6 +51,15 @@ extension Repository {
         return keys
     }
 
+    /// Returns whether a recovery key other than this one opens the repository.
+    static func hasRecoveryKey(
+        otherThan key: RecoveryRecipient?, in storage: any RepositoryStorage, at root: String
+    ) async throws -> Bool {
+        try await storage.originals(in: root + RepositoryFormat.keys).contains {
+            Self.isKeyFile($0) && MasterKeyID($0) == nil && $0 != key?.fileName
+        }
+    }
+
     /// Throws `BackupError.changed` if the disk was unmounted, or swapped for another.
     func requirePresent() async throws {
         let keys = try await Self.keys(in: self.storage, at: self.root, self.secret)
@@ -88,10 +97,11 @@ extension Repository {
     ///   - active: The newest master key in use, or `nil` while a repository can have only one key.
     ///     A backup contains it, so the master keys before it must not open that backup.
     ///   - dropped: The master keys whose files are to be removed.
+    ///   - keepsRecoveryFiles: Whether former recovery keys still open the backups that they did.
     /// - Returns: The files that were corrupt.
     func storeKeys(
         for masterKeys: MasterKeyRing, active: MasterKeyID?, _ recovery: RecoveryRecipient?,
-        dropped: [MasterKeyID], under hold: ActiveHold
+        dropped: [MasterKeyID], keepsRecoveryFiles: Bool, under hold: ActiveHold
     ) async throws -> [String] {
         let (directory, old) = (RepositoryFormat.keys, self.keys)
         let entries = try await self.storage.entries(in: self.root + directory)
@@ -104,12 +114,16 @@ extension Repository {
             guard Self.isKeyFile(name), isStale || id.map(formerIDs.contains) == true else {
                 continue
             }
-            if isStale { stale.append(entry.name) }
+            if isStale, id != nil || !keepsRecoveryFiles { stale.append(entry.name) }
             isExposed = isExposed || RepositoryKeys.count(inFileOf: entry.sizeBytes) >= old.count
         }
         var keys = old
         if active != nil, isExposed {
             keys.add(self.environment.randomBytes(SymmetricKey.sizeBytes))
+        }
+        // The rest is for the envelope. A longer file could not be read.
+        guard keys.bytes.count <= RepositoryKeys.maxFileBytes - 256 else {
+            throw BackupError.storage("\(self.storage.location) has too many keys; use a new one")
         }
         var corrupt = try await self.checkKeys()
         let files = zip(masterKeys.keys, RepositorySecret.masterKeys(masterKeys).files)

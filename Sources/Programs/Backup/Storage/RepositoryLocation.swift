@@ -3,6 +3,7 @@ import ClusterClient
 import Cryptography
 import FileClient
 import Formats
+import HTTPTransport
 import IORuntime
 import MetaNode
 import Primitives
@@ -21,15 +22,18 @@ package struct RepositoryLocation: Sendable {
     private let bucket: S3Storage.Bucket?
     /// The file with the CA certificates of the S3 endpoint, or `nil` for the system's.
     private let authoritiesPath: String?
+    /// These belong to the machine, so they aren't stored with a destination.
+    private var proxies: ProxySettings
 
     /// - Parameter variables: The environment variables. For S3, those of the AWS command line give
-    ///   the credentials and the endpoint.
+    ///   the credentials, the endpoint and the forward proxy.
     /// - Throws: `BackupError.storage` if the URL or a variable is invalid or missing.
     package init(_ text: String, variables: [String: String]) throws {
         func variable(_ name: String) -> String? {
             variables[name].flatMap { $0.isEmpty ? nil : $0 }
         }
         self.text = text
+        self.proxies = ProxySettings(ofProcess: variables)
         self.authoritiesPath = variable("AWS_CA_BUNDLE")
         let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
         guard parts.count > 2, parts[0].hasSuffix(":"), parts[1].isEmpty else {
@@ -85,7 +89,7 @@ package struct RepositoryLocation: Sendable {
     ///
     /// - Throws: `BackupError.cluster`, or `UnwrapError` if the master keys are incomplete.
     package static func configured(
-        in cluster: ClusterClient, _ masterKeys: MasterKeyRing
+        in cluster: ClusterClient, _ masterKeys: MasterKeyRing, proxies: ProxySettings
     ) async throws -> (location: RepositoryLocation, interval: Duration)? {
         let deadline = cluster.environment.now + ActiveHold.callTimeout
         var values = try await BackupError.mapping {
@@ -100,10 +104,9 @@ package struct RepositoryLocation: Sendable {
         variables["AWS_SECRET_ACCESS_KEY"] = try values.row.wrappedSecret.map {
             String(repairing: try masterKeys.unwrap($0, context: context))
         }
-        return (
-            try RepositoryLocation(values["to"], variables: variables),
-            .seconds(values.number("interval_seconds") ?? 0)
-        )
+        var location = try RepositoryLocation(values["to"], variables: variables)
+        location.proxies = proxies
+        return (location, .seconds(values.number("interval_seconds") ?? 0))
     }
 
     /// Throws `BackupError.insideNode` if the path is within one of `directories`.
@@ -148,7 +151,8 @@ package struct RepositoryLocation: Sendable {
             } catch { throw BackupError.storage("AWS_CA_BUNDLE: \(error)") }
         }
         let storage = S3Storage(
-            bucket, location: self.text, security: security, environment: environment)
+            bucket, location: self.text, security: security, proxies: self.proxies,
+            environment: environment)
         guard let time else { return storage }
         return PastS3Storage(storage, asOf: time)
     }

@@ -42,10 +42,13 @@ struct S3Storage: RepositoryStorage {
 
     init(
         _ bucket: Bucket, location: String, security: (any ChannelSecurity)?,
-        environment: any Environment
+        proxies: ProxySettings, environment: any Environment
     ) {
         (self.bucket, self.location, self.environment) = (bucket, location, environment)
-        self.http = HTTPClient(environment, loop: environment.loops[0], security: security)
+        var settings = HTTPClientSettings()
+        settings.proxies = proxies
+        self.http = HTTPClient(
+            environment, loop: environment.loops[0], security: security, settings: settings)
     }
 
     var place: String { "s3://\(self.bucket.name)/\(self.bucket.prefix)" }

@@ -32,7 +32,7 @@ extension BackupCommand {
         }
         let known = call.options.flag("new-key") ? nil : state.status?.recoveryKey
         let (new, typed) = try await Self.chooseKey(given: given, known: known, call)
-        run.newRecoveryKey = new?.recipient
+        (run.newRecoveryKey, run.isRecoveryKeyTyped) = (new?.recipient, typed != nil)
 
         let stored = try await admin.withAccounts { try await $0.config()[.backup] }
         let interval = seconds ?? Int64(stored.number("interval_seconds") ?? 0)

@@ -1,5 +1,6 @@
 import Backup
 import Cryptography
+import HTTPTransport
 import IORuntime
 import Node
 import Primitives
@@ -54,7 +55,8 @@ enum BackupOptions {
             command: "backup", operands: [], options: options, environment: environment)
         // Without a running cluster, the first problem is the one to report.
         let stored = try? await RepositoryLocation.configured(
-            in: call.cluster().cluster, Self.masterKeys(options, environment))?.location
+            in: call.cluster().cluster, Self.masterKeys(options, environment),
+            proxies: ProxySettings(ofProcess: variables))?.location
         guard let stored, text ?? stored.text == stored.text else {
             throw CommandError.usage(problem)
         }
@@ -121,7 +123,14 @@ enum BackupOptions {
                 SecretSetting($0, origin: "--recovery-key", isFile: true)
             } ?? variables.secret("backup-recovery-key")
         return try await environment.withFiles { files in
-            try setting.map { try RecoveryKey(text: $0.read(files)) }
+            try setting.map {
+                // A password manager puts its notes below the key, but a key may also be wrapped.
+                let text = try $0.read(files)
+                let first = text.splitBytes(separator: "\n").first.map { String($0) } ?? ""
+                do { return try RecoveryKey(text: first) } catch {
+                    return try RecoveryKey(text: text)
+                }
+            }
         }
     }
 

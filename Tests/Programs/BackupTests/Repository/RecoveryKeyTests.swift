@@ -138,6 +138,27 @@ import Testing
         }
     }
 
+    @Test func `a replaced key opens its backups until the new one is typed back`() throws {
+        try BackupWorld.run { world in
+            let keys = (0..<2).map { _ in RecoveryKey(generatingIn: world.environment) }
+            let first = try await world.create { $0.newRecoveryKey = keys[0].recipient }.backup
+            func openFirst() async throws -> String {
+                try await world.operate {
+                    try await Repository.open(
+                        world.storage, with: .recoveryKey(keys[0]), environment: world.environment
+                    ).backup(named: first.name).name
+                }
+            }
+            let second = try await world.create { $0.newRecoveryKey = keys[1].recipient }.backup
+            #expect(try await openFirst() == first.name)
+            try await world.operate {
+                try await world.makeRun().tryRestore(of: second, with: keys[1])
+            }
+            try await world.create()
+            await #expect(throws: BackupError.wrongRecoveryKey) { try await openFirst() }
+        }
+    }
+
     @Test func `a reader follows a key that is added while it reads`() throws {
         try BackupWorld.run { world in
             let keys = (0..<2).map { _ in RecoveryKey(generatingIn: world.environment) }
