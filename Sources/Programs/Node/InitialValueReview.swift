@@ -159,7 +159,15 @@ struct InitialValueReview: Sendable {
             // Another node may have been faster. Otherwise the next review tries again.
             if case .valid = try await self.check(signature, of: id) { isReplaced = true }
         }
-        if case .valid = result { isReplaced = true }
+        if case .valid = result {
+            // A node that has joined since doesn't know the former values, and may have set one.
+            guard history.keys.last == signature || !history.keys.contains(signature) else {
+                return Finding(
+                    reason: "a former HOLDFAST_INITIAL_SECRET_KEY works again; set a new value",
+                    isDangerous: true)
+            }
+            isReplaced = true
+        }
         if history.keys.isEmpty || isReplaced, history.keys.last != signature {
             history.keys.append(signature)
             try await self.save(history)

@@ -235,6 +235,7 @@ struct NodeStartup: Sendable {
         }
         do {
             let secret = try await ClusterSecret.read(setting, in: self.environment)
+            secret.warnOfWhitespace(self.logger)
             return try await self.environment.withFiles { try MemberSecrets(secret, of: self, $0) }
         } catch {
             self.logger.error("cannot use the cluster secret", ["reason": "\(error)"])

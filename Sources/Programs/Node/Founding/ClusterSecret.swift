@@ -1,7 +1,9 @@
 import Cryptography
+import Formats
 import IORuntime
 import Primitives
 import Settings
+import Telemetry
 
 /// The secret by which nodes recognize each other before they have certificates.
 ///
@@ -41,6 +43,14 @@ package struct ClusterSecret: Equatable, Sendable {
                     + "characters. Generate one with `openssl rand -hex 32`")
         }
         return secret
+    }
+
+    /// Names what may make this secret differ from that of the other nodes. It can't be refused or
+    /// trimmed, since a cluster may have such a secret, as from `openssl rand -base64 64`.
+    func warnOfWhitespace(_ logger: Logger) {
+        let text = String(repairing: self.bytes)
+        guard TypedText.hasSpaceAround(text) || text.containsByte("\n") else { return }
+        logger.warning("the cluster secret's further lines and outer spaces count as part of it")
     }
 
     /// Returns a side's proof for one connection, or nothing if that has no binding.

@@ -81,6 +81,7 @@ final class WaitingNode: Sendable {
         loop.spawn { await self.accept(from: listener) }
         _ = try await self.setup.admin.serve(
             nil, on: own.admin, self.setup.options, in: self.environment)
+        self.secret.warnOfWhitespace(self.logger)
         if self.former != nil {
             self.logger.warning("the data directory is empty, so this node joins as a new one")
         }

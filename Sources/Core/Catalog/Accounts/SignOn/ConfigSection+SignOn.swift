@@ -102,7 +102,7 @@ public struct SignOnSettings: Sendable {
     fileprivate static func rule(_ line: String) -> (group: String, membership: Membership)? {
         guard let equals = line.lastByteIndex(of: "="), equals > line.startIndex else { return nil }
         let words = line[equals...].dropFirst().splitBytes(separator: ":")
-        guard words.count == 2, let team = UserName(String(words[0])),
+        guard words.count == 2, let team = UserName(typed: String(words[0])),
             let role = [DriveRole.viewer, .editor, .manager].first(where: { "\($0)" == words[1] })
         else { return nil }
         return (String(line[..<equals]), Membership(role, in: team))
