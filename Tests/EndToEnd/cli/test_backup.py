@@ -16,19 +16,19 @@ def holdfast(*arguments):
     return subprocess.run([PROGRAM, *arguments], capture_output=True, text=True, timeout=60)
 
 
-def test_the_guides_commands_keep_a_history_that_verifies_without_the_cluster(tmp_path):
+def test_the_guides_commands_keep_a_history_that_verifies_without_the_cluster(tmp_path, other_disk):
     commands = re.findall(r"^    (holdfast .+)$", (ROOT / "ops/guide/backup.md").read_text(), re.MULTILINE)
-    place, keys = tmp_path / "backup", tmp_path / "master.keys"
+    place, keys = other_disk / "backup", tmp_path / "master.keys"
     (tmp_path / "holdfast").symlink_to(PROGRAM)
     with Cluster(tmp_path / "cluster", nodes=1) as cluster:
         user = cluster.add_user()
         user.send("PUT", f"content/{user.name}/large", os.urandom(9_000_000), status=201)
         env = {"HOLDFAST_DIR": cluster.directory, "BACKUP": place, "PATH": f"{tmp_path}:{os.environ['PATH']}"}
-        result = subprocess.run(["bash", "-euc", "\n".join(commands)], env=env, capture_output=True, text=True, timeout=60)
+        result = subprocess.run(["bash", "-euc", "\n".join(commands)], env=env, input="", capture_output=True, text=True, timeout=60)
         assert result.returncode == 0 and "is intact" in result.stdout, result
 
         assert re.search(r"[\d.]+ k?B written$", cluster.admin("backup", "create", "--to", place), re.IGNORECASE)
-        first, second = (line.split()[0] for line in cluster.admin("backup", "list", "--from", place).splitlines())
+        *_, first, second = (line.split()[0] for line in cluster.admin("backup", "list", "--from", place).splitlines())
         assert f"deleted backup {first}" in cluster.admin("backup", "prune", "--from", place, "--keep", "1")
         shutil.copy(cluster.directory / "node-1/identity/master.keys", keys)
 

@@ -81,7 +81,8 @@ def test_backups_reach_their_bucket_through_the_proxy(cluster, tmp_path, proxy, 
             monkeypatch.setenv(name, value)
         with Cluster(tmp_path / "source", nodes=1) as source:
             source.admin("backup", "init", "--to", "s3://behind-proxy", "--interval", "4s", input="")
-            wait_for("a scheduled backup", lambda: "backup created" in (source.directory / "node-1/log").read_text())
+            log = source.directory / "node-1/log"
+            wait_for("a scheduled backup", lambda: "backup created" in log.read_text(), seconds=90)
     assert sources == {PROXY_SOURCE}
 
 

@@ -38,7 +38,7 @@ def test_importing_a_file_twice_adds_its_users_once(cluster, tmp_path):
         return [json.loads(line) for line in cluster.admin("user", "import", file, "--json").splitlines()]
 
     file.write_bytes("\r\n".join(["username;display_name", f"{names[0]};Zoë"]).encode("cp1252"))
-    assert "CSV UTF-8" in cluster.admin("user", "import", file, fails=True)
+    assert "line 2; save it as UTF-8" in cluster.admin("user", "import", file, fails=True)
     file.write_text("\n".join(["username", *names, "x"]))
     assert "nobody was added" in cluster.admin("user", "import", file, fails=True)
     file.write_text("\n".join(["username", *names]))

@@ -225,6 +225,8 @@ def test_a_state_that_a_start_has_moved_away_is_exported(operator):
     wait_for("the state is moved", moved.exists)
     cluster.kill(1)
     moved.write_bytes(intact)
+    # The kill may come while the node creates the next state.
+    (meta / "state" / f"{table.parent.name.partition('-')[0]}-9").mkdir()
 
     operator.follow("A single node is damaged")
 

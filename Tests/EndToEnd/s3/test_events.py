@@ -79,7 +79,7 @@ def test_every_way_to_change_an_object_sends_a_signed_record(tmp_path):
 def test_confirming_the_upgrade_encrypts_the_urls_of_earlier_targets(tmp_path):
     archive = STORED / "0.3.0.tar.xz"
     with unpacked(archive, tmp_path), Cluster(tmp_path / "cluster", nodes=4) as cluster:
-        cluster.admin("config", "set", "bucket_events", "targets=app http://app.example/hush")
+        cluster.configure("bucket_events", targets="app http://app.example/hush", secret=base64.b64encode(bytes(32)).decode())
         assert "http://app.example/hush" in cluster.admin("config", "list", "bucket_events")
         confirm_upgrade(cluster)
         assert "http://app.example/(encrypted)" in cluster.admin("config", "list", "bucket_events")

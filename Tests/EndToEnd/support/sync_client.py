@@ -54,6 +54,14 @@ class Device:
                 [*self.command, "--non-interactive", "-u", self.user.name, "-p", self.user.token, self.root, self.url],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.env)
 
+    def deselect(self, path):
+        """Stops syncing a folder, as the settings dialog does. `--unsyncedfolders` works only in the first run."""
+        [journal] = self.root.glob(".sync_*.db")
+        with contextlib.closing(sqlite3.connect(journal)) as database:
+            database.execute("INSERT INTO selectivesync (path, type) VALUES (?, 1)", [f"{path}/"])
+            database.execute("UPDATE metadata SET md5 = '_invalid_' WHERE type = 2 AND ? LIKE path || '/%'", [f"{path}/"])
+            database.commit()
+
     def finish(self, process, seconds=120):
         """Waits for a process from `start`, and returns whether it reports success."""
         try:

@@ -101,15 +101,18 @@ def test_deleting_a_folder_keeps_the_subfolders_that_the_device_does_not_sync(us
     device = kind(tmp_path, "device", user)
     if was_synced:
         device.sync()
-    (tmp_path / "list").write_text("top/a/deselected\n")
-    device.command = [*kind.command, "--unsyncedfolders", tmp_path / "list"]
+        device.deselect("top/a/deselected")
+    else:
+        (tmp_path / "list").write_text("top/a/deselected\n")
+        device.command = [*kind.command, "--unsyncedfolders", tmp_path / "list"]
     device.sync()
     device.command = kind.command
     assert "top/a/b/old" in device.paths() and "top/a/deselected" not in device.paths()
 
     shutil.rmtree(device.folder / "top")
     shutil.rmtree(device.folder / "whole")
-    device.sync()
+    # owncloudcmd pauses before it repeats a deletion, so it takes another run for each.
+    assert any(device.try_sync() for _ in range(3 if kind is OwnCloudDevice else 1)), device.output()[-3_000:]
     assert user.send("GET", f"files?path={user.name}/top")["files"] == 1
     assert user.send("GET", f"files?path={user.name}/top/a/deselected/c/kept")["size"] == 4
     device.sync()
