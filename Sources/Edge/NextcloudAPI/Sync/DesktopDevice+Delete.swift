@@ -21,14 +21,14 @@ extension DesktopDevice {
     /// next sync run. Subfolders that it doesn't sync remain too.
     ///
     /// - Throws: Status 412 if the client must list the item again first, or 423 after a
-    ///   `FolderProbe`.
+    ///   `SubfolderProbe`.
     func delete(_ located: LocatedItem, at target: DAVTarget) async throws {
         let item = located.item
         let page = try await self.notes.send(
             reading: Array(located.ancestors.suffix(2)), below: located.ancestors,
             deadline: self.request.deadline)
         guard let run = page.run, let notes = page.items.last else { throw DAVProblem.unknownRun }
-        var probe = FolderProbe(located, page, of: self)
+        var probe = SubfolderProbe(located, page, of: self)
         let evidence = SyncEvidence(run, page.items)
         switch evidence.verdict(on: ItemState(item), notes, hasSubfolders: probe != nil) {
         case .unseen: throw DAVProblem.unseen
@@ -57,7 +57,7 @@ extension DesktopDevice {
     /// - Parameter ancestors: The path of item numbers that ends with the folder.
     private func collect(
         _ parts: inout [Part], in ancestors: [ItemNumber], from evidence: SyncEvidence,
-        _ probe: inout FolderProbe?
+        _ probe: inout SubfolderProbe?
     ) async throws -> Bool {
         var isAllSeen = true
         var children = Children(device: self, ancestors: ancestors, run: evidence.run)

@@ -101,7 +101,7 @@ struct DesktopDevice: SyncDevice {
     /// The client has deleted the folder, but it survived because it holds items that the device
     /// had not seen.
     ///
-    /// - Throws: Status 423 if the deletion waits for a `FolderProbe`. The client ignores the
+    /// - Throws: Status 423 if the deletion waits for a `SubfolderProbe`. The client ignores the
     ///   deletion's status, and uploads the file anyway.
     func prepareForFile(at target: DAVTarget) async throws -> DAVTarget {
         guard let located = target.located, located.item.isFolder, !target.path.names.isEmpty,
@@ -213,7 +213,7 @@ extension DAVProblem {
     /// The leader lacks some of the client's listings. The client lists again and retries.
     static let unknownRun = DAVProblem(
         .preconditionFailed, "The sync was interrupted on the server. Sync again")
-    /// See `FolderProbe`.
+    /// See `SubfolderProbe`.
     static let probed = DAVProblem(
         .locked, "Checking which subfolders this device syncs. The next sync deletes the folder")
 }

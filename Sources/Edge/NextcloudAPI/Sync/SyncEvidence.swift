@@ -8,7 +8,7 @@ import ClusterClient
 /// rules supply the condition:
 ///
 /// - The device has all of a folder that the client didn't list in this run, as of the run's start,
-///   if it syncs that folder at all. `FolderProbe` finds that out.
+///   if it syncs that folder at all. `SubfolderProbe` finds that out.
 /// - The device has the files that the client downloaded or uploaded, and their ancestors.
 /// - The client compares the item that it deletes and its children, but misses deeper changes.
 package struct SyncEvidence: Equatable, Sendable {

@@ -27,7 +27,7 @@ package struct BackupSchedule: Sendable {
     package var verifyPeriod = Duration.seconds(30 * 86_400)
     /// The parsed `destination`.
     package var location: RepositoryLocation?
-    /// For the destination that the cluster has stored.
+    /// The forward proxies for the destination that the cluster has stored.
     package var proxies = ProxySettings()
     /// See `BackupRun.dataDirectories` and `allowsDataDisk`.
     package var dataDirectories: [String] = []

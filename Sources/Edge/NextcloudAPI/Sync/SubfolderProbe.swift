@@ -19,7 +19,7 @@ import WebDAV
 ///
 /// For example, ada deletes Photos, of which her laptop syncs 2026 but not 2019. After the probe it
 /// lists Photos and Photos/2026, and deletes Photos again. Only Photos/2019 remains.
-struct FolderProbe {
+struct SubfolderProbe {
     /// Small enough that a request doesn't hold up the leader.
     private static let requestNotes = 500
 
