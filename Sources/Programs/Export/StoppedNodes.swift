@@ -103,7 +103,11 @@ package struct StoppedNodes: ExportSource {
                 guard log?.mayUse(generation, of: group) ?? true else { continue }
                 do {
                     states[group, default: []].append(try open(path, GroupState.options, true))
-                } catch { self.report(.unreadable(path, reason: "\(error)")) }
+                } catch {
+                    // A node that was killed while it created a state has left no rows there.
+                    let hasRows = self.list(path).contains { $0.hasByteSuffix(".sst") }
+                    if hasRows { self.report(.unreadable(path, reason: "\(error)")) }
+                }
             }
             // A start moves a corrupt state here, and begins an empty one. If no other replica has
             // refilled that, most rows are only here. If one has, this one doesn't matter.
