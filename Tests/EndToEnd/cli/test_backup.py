@@ -24,7 +24,8 @@ def test_the_guides_commands_keep_a_history_that_verifies_without_the_cluster(tm
         user = cluster.add_user()
         user.send("PUT", f"content/{user.name}/large", os.urandom(9_000_000), status=201)
         env = {"HOLDFAST_DIR": cluster.directory, "BACKUP": place, "PATH": f"{tmp_path}:{os.environ['PATH']}"}
-        result = subprocess.run(["bash", "-euc", "\n".join(commands)], env=env, input="", capture_output=True, text=True, timeout=60)
+        result = subprocess.run(["bash", "-euc", "\n".join(commands)], env=env, input="", capture_output=True, text=True,
+                                timeout=60)
         assert result.returncode == 0 and "is intact" in result.stdout, result
 
         assert re.search(r"[\d.]+ k?B written$", cluster.admin("backup", "create", "--to", place), re.IGNORECASE)
