@@ -131,7 +131,7 @@ static void *await_child(void *context) {
 int holdfast_open_process(int process) {
     int descriptor = pidfd_open(process, 0);
     if (descriptor >= 0 || !is_missing()) return descriptor < 0 ? -errno : descriptor;
-    if ((descriptor = holdfast_eventfd(false)) < 0) return descriptor;
+    if ((descriptor = holdfast_eventfd()) < 0) return descriptor;
     int copy = holdfast_duplicate(descriptor);
     void *context = (void *)((uintptr_t)process << 32 | (uint32_t)copy);
     pthread_t thread;

@@ -76,18 +76,13 @@ int holdfast_epoll_wait(int epoll, holdfast_readiness *ready, int capacity, int6
     return count;
 }
 
-int holdfast_eventfd(bool semaphore) {
-    int descriptor = eventfd(0, EFD_CLOEXEC | (semaphore ? EFD_SEMAPHORE : EFD_NONBLOCK));
+int holdfast_eventfd(void) {
+    int descriptor = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     return descriptor < 0 ? -errno : descriptor;
 }
 
 void holdfast_eventfd_add(int descriptor, uint64_t count) {
     while (eventfd_write(descriptor, count) != 0 && errno == EINTR) {}
-}
-
-void holdfast_eventfd_take(int descriptor) {
-    eventfd_t value;
-    while (eventfd_read(descriptor, &value) != 0 && errno == EINTR) {}
 }
 
 static bool is_ready(int descriptor, short events) {

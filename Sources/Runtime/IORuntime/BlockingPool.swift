@@ -13,24 +13,27 @@ final class BlockingPool: Sendable {
         /// The number of threads waiting on `semaphore` that have not been signaled.
         var idleThreads = 0
         var isStopping = false
-
     }
 
     private let queue = Mutex(Queue())
-    /// An eventfd that wakes idle threads.
-    private let semaphore: Int32
+    /// Wakes one idle thread for each job. An eventfd would wake all of them.
+    ///
+    /// It is only passed to the `sem_` functions, which any thread may call.
+    private nonisolated(unsafe) let semaphore = UnsafeMutablePointer<sem_t>.allocate(capacity: 1)
     private let threadCount: Int
 
     init(name: String, threadCount: Int) {
-        self.semaphore = holdfast_eventfd(true)
         self.threadCount = threadCount
-        invariant(self.semaphore >= 0, "cannot create an eventfd for a thread pool")
+        sem_init(self.semaphore, 0, 0)
         for number in 0..<threadCount {
             PosixThread.start(name: "\(name)-\(number)") { self.work() }
         }
     }
 
-    deinit { Glibc.close(self.semaphore) }
+    deinit {
+        sem_destroy(self.semaphore)
+        self.semaphore.deallocate()
+    }
 
     func submit(_ job: @escaping @Sendable () -> Void) {
         let mustWake = self.queue.withLock { queue in
@@ -39,7 +42,7 @@ final class BlockingPool: Sendable {
             queue.idleThreads -= 1
             return true
         }
-        if mustWake { holdfast_eventfd_add(self.semaphore, 1) }
+        if mustWake { sem_post(self.semaphore) }
     }
 
     /// Runs `work` on a pool thread and resumes the caller on its own executor.
@@ -70,7 +73,7 @@ final class BlockingPool: Sendable {
     /// Stops the threads once the queue is empty.
     func stop() {
         self.queue.withLock { $0.isStopping = true }
-        holdfast_eventfd_add(self.semaphore, UInt64(self.threadCount))
+        for _ in 0..<self.threadCount { sem_post(self.semaphore) }
     }
 
     private enum Next {
@@ -89,7 +92,8 @@ final class BlockingPool: Sendable {
             }
             switch next {
             case .job(let job): job()
-            case .wait: holdfast_eventfd_take(self.semaphore)
+            // It fails only if a signal interrupts it.
+            case .wait: while sem_wait(self.semaphore) != 0 {}
             case .end: return
             }
         }

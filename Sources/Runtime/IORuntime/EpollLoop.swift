@@ -74,7 +74,7 @@ public final class EpollLoop: EventLoop, @unchecked Sendable {
     init(name: String) {
         self.name = name
         self.epoll = holdfast_epoll_create()
-        self.wakeup = holdfast_eventfd(false)
+        self.wakeup = holdfast_eventfd()
         invariant(
             self.epoll >= 0 && self.wakeup >= 0, "cannot create an epoll or eventfd descriptor")
         let added = holdfast_epoll_add(self.epoll, self.wakeup, Self.wakeupToken)

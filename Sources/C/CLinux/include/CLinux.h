@@ -44,11 +44,9 @@ int holdfast_epoll_remove(int epoll, int descriptor);
 int holdfast_epoll_wait(
     int epoll, holdfast_readiness *_Nonnull ready, int capacity, int64_t nanoseconds);
 
-/// Creates an eventfd counter. With `semaphore`, it is blocking and each read decrements it by 1.
-int holdfast_eventfd(bool semaphore);
+/// Creates a nonblocking eventfd counter.
+int holdfast_eventfd(void);
 void holdfast_eventfd_add(int descriptor, uint64_t count);
-/// Decrements a semaphore, blocking while it is 0.
-void holdfast_eventfd_take(int descriptor);
 
 // --- Sockets: ip(7), tcp(7)
 
