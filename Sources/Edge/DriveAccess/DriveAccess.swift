@@ -198,6 +198,8 @@ package final class DriveAccess: Sendable {
         package var drive: BucketName
         package var subject: Subject
         package var declared = DeclaredBody()
+        /// Takes the place of `declared.wantsMD5`.
+        package var recordsMD5 = false
         package var attributes = ObjectAttributes()
         package var details = FileDetails()
         var missingFolders = MissingFolders.refused
@@ -330,7 +332,7 @@ package final class DriveAccess: Sendable {
             key: OpenFileUpload.key, bucket: bucket,
             quotaBytes: try await self.quotaBytes(for: upload, deadline: deadline))
         var declared = upload.declared
-        declared.wantsSHA256 = true
+        (declared.wantsSHA256, declared.wantsMD5) = (true, upload.recordsMD5)
         let body = try await bodies.write(
             source, declared, for: destination, on: loop, deadline: deadline)
         let file = self.describe(body, attributes: upload.attributes, details: upload.details)

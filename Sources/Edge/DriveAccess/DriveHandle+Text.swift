@@ -127,8 +127,7 @@ extension DriveHandle {
         _ bytes: [UInt8], in bucket: OpenBucket, on loop: any EventLoop
     ) async throws -> (body: WrittenBody, row: BodyRow) {
         let bodies = self.access.objects.bodies
-        var declared = DeclaredBody()
-        (declared.sizeBytes, declared.wantsSHA256) = (UInt64(bytes.count), true)
+        let declared = DeclaredBody(sizeBytes: UInt64(bytes.count), wantsMD5: false)
         let body = try await bodies.write(
             BytesSource(bytes), declared,
             for: BodyDestination(key: OpenFileUpload.key, bucket: bucket),

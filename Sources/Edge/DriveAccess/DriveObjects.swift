@@ -108,7 +108,7 @@ package struct DriveObjects: ObjectStore {
             }
             var upload = DriveAccess.Upload(
                 to: try self.newFilePath(key), in: bucket, by: drive.subject)
-            upload.declared = options.declared
+            (upload.declared, upload.recordsMD5) = (options.declared, true)
             upload.attributes = options.attributes
             upload.details.read(options.attributes.metadata)
             upload.missingFolders = .implicit

@@ -16,11 +16,10 @@ package final class ChecksummedBody: BodySource {
     private var adler32: Adler32?
     private var computed: [DeclaredChecksums.Algorithm: [UInt8]]?
 
-    /// - Parameter recordsSHA1: Whether to compute the SHA-1 even if none is declared. Nextcloud's
-    ///   sync clients and rclone compare files by it.
+    /// - Parameter recordsSHA1: Whether to compute the SHA-1 even if none is declared.
     package init(
         _ source: any BodySource, expected: DeclaredChecksums = DeclaredChecksums(),
-        recordsSHA1: Bool = true
+        recordsSHA1: Bool = false
     ) {
         let values = expected.values
         self.source = source

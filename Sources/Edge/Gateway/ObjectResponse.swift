@@ -127,19 +127,13 @@ import Wire
         return part
     }
 
-    /// Returns whether the client used a multipart upload, judging by the ETag. Edges also split
-    /// long bodies into parts, but clients never see those.
-    package static func isMultipart(_ head: ObjectHead) -> Bool {
-        head.etag.text.utf8.contains(UInt8(ascii: "-"))
-    }
-
     /// Returns the position of a part.
     ///
     /// - Throws: `.noSuchPart` if the object has no such part.
     package static func part(
         _ number: PartNumber, of head: ObjectHead, _ table: PartTable?
     ) throws -> RequestedPart {
-        guard self.isMultipart(head), let table else {
+        guard head.etag.isMultipart, let table else {
             guard number == .min else { throw Refusal(.noSuchPart) }
             return RequestedPart(range: 0..<head.size, partCount: nil)
         }

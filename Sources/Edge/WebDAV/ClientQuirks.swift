@@ -20,6 +20,9 @@ package struct ClientQuirks {
     package let isAndroid: Bool
     /// Whether the client treats names that differ only in case as the same file.
     let isCaseInsensitive: Bool
+    /// Whether the client may compare its uploads by SHA-1 or MD5 later, as those of Nextcloud and
+    /// ownCloud, and rclone do. Under another name, they still send one of ownCloud's headers.
+    let comparesHashes: Bool
 
     /// A property to omit. ownCloud for Android expects a number in `creationdate`, and shows no
     /// folder that has a date there.
@@ -42,6 +45,9 @@ package struct ClientQuirks {
         self.isFileProvider =
             isDesktop && (isExtension || agent.containsBytes("(Macintosh"))
             && (head.headers.contains("ocs-apirequest") || !head.headers.contains("x-request-id"))
+        self.comparesHashes =
+            isDesktop || ["rclone", "Nextcloud", "ownCloud"].contains { agent.containsBytes($0) }
+            || head.headers.contains("x-oc-mtime") || head.headers.contains("oc-checksum")
         self.isCaseInsensitive = ["Microsoft-WebDAV", "Microsoft Office", "WebDAVFS", "WebDAVLib"]
             .contains { agent.hasPrefix($0) }
     }

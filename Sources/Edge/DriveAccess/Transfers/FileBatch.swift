@@ -28,7 +28,7 @@ package struct FileBatch: Sendable {
         package init(_ bytes: [UInt8], to path: ItemPath) {
             self.path = path
             self.bytes = bytes
-            self.declared = DeclaredBody(sizeBytes: UInt64(bytes.count))
+            self.declared = DeclaredBody(sizeBytes: UInt64(bytes.count), wantsMD5: false)
         }
     }
 

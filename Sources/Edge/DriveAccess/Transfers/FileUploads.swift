@@ -116,6 +116,8 @@ package struct FileUploads: Sendable {
         declared.sizeBytes = upload.plan.size(of: number) ?? declared.sizeBytes
         // A client that resumes compares it with its file.
         declared.wantsSHA256 = true
+        // Release 0.3.0 would give all files the same ETag if it completed them from other parts.
+        declared.wantsMD5 = !self.drives.objects.metadata.cluster.isSupportedByAllNodes(.release04)
         let start = UInt64(number.rawValue - 1) * upload.plan.partBytes
         // Where an uneven part starts is known only once all before it have arrived.
         let isAligned =
@@ -373,8 +375,7 @@ package struct FileUploads: Sendable {
     ) async throws -> PartETags {
         var hashes = PartETags()
         if let sha256 = file.head.sha256 {
-            let etag = file.head.etag.text
-            hashes[sha256] = etag.utf8.contains(UInt8(ascii: "-")) ? [] : [etag]
+            hashes[sha256] = file.head.etag.isMultipart ? [] : [file.head.etag.text]
         }
         var next: PartNumber? = .min
         while let first = next {

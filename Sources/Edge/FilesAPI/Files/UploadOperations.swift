@@ -241,7 +241,7 @@ enum UploadOperations {
             request.exchange, limitBytes: declared.sizeBytes ?? .max)
         if isPatch || size < sizes.upperBound {
             let sums = try DeclaredChecksums(request.exchange.head.headers)
-            body = ChecksummedBody(body, expected: sums, recordsSHA1: false)
+            body = ChecksummedBody(body, expected: sums)
         }
         if isPatch {
             let base = try await self.base(of: upload, name, request)

@@ -41,9 +41,10 @@ extension ChunkedUploads {
         file.details.modifiedNanoseconds = try FileMethods.modified(self.request.head.headers)
         file.details.createdSeconds = FileMethods.created(self.request.head.headers)
         file.declared.sizeBytes = chunks.reduce(0) { $0 + $1.size }
+        file.recordsMD5 = true
         let loop = self.request.exchange.loop
         let source = ObjectBody(try await parts.read(from: self.request.drives.objects, on: loop))
-        let body = ChecksummedBody(source, expected: sums)
+        let body = ChecksummedBody(source, expected: sums, recordsSHA1: true)
         let located: LocatedItem
         if file.drive == folder.upload.bucket {
             // No edge has seen the whole file, so its checksums are verified by reading it back.

@@ -12,6 +12,9 @@ import Primitives
     package var crc32c: [UInt8]?
     /// Whether the client relies on the SHA-256 of the whole body, although it declares none.
     package var wantsSHA256: Bool = false
+    /// Whether the client may take the ETag for the body's MD5, as those of S3 do. MD5 costs more
+    /// than all else that an upload does with a byte.
+    package var wantsMD5: Bool = true
 }
 
 /// Where a body is in its file, which decides what is worth hashing while it arrives.
@@ -24,12 +27,13 @@ package enum BodyPosition: Sendable {
     case provisional
 }
 
-/// Computes the digests of a body in one pass: always its MD5, in a drive each block's SHA-256,
-/// and the SHA-256 of the whole only if the client declares or wants it.
+/// Computes the digests of a body in one pass: in a drive each block's SHA-256, and the MD5 and
+/// SHA-256 of the whole if the client declares or wants them. The ETag needs one of these two.
 struct BodyDigests: Sendable {
-    /// The digests of the whole body. At most one of the two is set.
+    /// The digests of the whole body. At most one of the three is set.
     private var both: DualDigest?
     private var md5: MD5Digest?
+    private var sha256: SHA256Digest?
     private var crc32: UInt32 = 0
     private var crc32c: UInt32 = 0
     private let wantsCRC32: Bool
@@ -38,7 +42,7 @@ struct BodyDigests: Sendable {
     private let hashesBlocks: Bool
     private(set) var sizeBytes: UInt64 = 0
     private var hashedBytes: UInt64 = 0
-    /// `nil` during the first block if `both` has its hash.
+    /// `nil` during the first block if `wholeSHA256` is its hash.
     private var block: OpenBlock?
 
     /// A block while it arrives.
@@ -58,11 +62,14 @@ struct BodyDigests: Sendable {
         self.wantsCRC32C = declared.crc32c != nil
         self.hasBlocks = hasBlocks
         let isOneBlock = declared.sizeBytes ?? .max <= CatalogLimits.blockBytes
-        let wantsSHA256 = declared.sha256 != nil || declared.wantsSHA256
+        let wantsMD5 = declared.md5 != nil || declared.wantsMD5
+        let wantsSHA256 = declared.sha256 != nil || declared.wantsSHA256 || !wantsMD5
         // A body that may begin inside a block has no block boundaries to hash at. But if it fits
         // one block and its SHA-256 is computed anyway, its digest costs nothing.
         self.hashesBlocks = hasBlocks && (position == .aligned || (isOneBlock && wantsSHA256))
-        if wantsSHA256 || (self.hashesBlocks && isOneBlock) {
+        if !wantsMD5 {
+            self.sha256 = SHA256Digest()
+        } else if wantsSHA256 || (self.hashesBlocks && isOneBlock) {
             self.both = DualDigest()
         } else if position != .provisional || declared.md5 != nil {
             self.md5 = MD5Digest()
@@ -85,8 +92,9 @@ struct BodyDigests: Sendable {
             let part = UnsafeRawBufferPointer(rebasing: rest.prefix(limit))
             self.both?.update(part)
             self.md5?.update(part)
+            self.sha256?.update(part)
             self.block?.digest.update(part)
-            let whole = self.both != nil ? 2 : self.md5 != nil ? 1 : 0
+            let whole = self.both != nil ? 2 : self.md5 != nil || self.sha256 != nil ? 1 : 0
             let passes = whole + (self.block == nil ? 0 : 1)
             self.hashedBytes += UInt64(passes * part.count)
             if self.wantsCRC32 { self.crc32 = CRC32.of(part, after: self.crc32) }
@@ -95,6 +103,8 @@ struct BodyDigests: Sendable {
             rest = rest.dropFirst(part.count)
         }
     }
+
+    private var wholeSHA256: [UInt8]? { self.both?.finish().sha256 ?? self.sha256?.finish() }
 
     // MARK: Blocks
 
@@ -112,7 +122,7 @@ struct BodyDigests: Sendable {
     var lastBlock: BlockDigest? {
         guard self.hashesBlocks, self.sizeBytes > 0 else { return nil }
         guard let block = self.block else {
-            guard let sha256 = self.both?.finish().sha256 else { return nil }
+            guard let sha256 = self.wholeSHA256 else { return nil }
             return BlockDigest(sizeBytes: UInt32(self.sizeBytes), sha256: sha256, crc32: self.crc32)
         }
         let size = self.sizeBytes - block.start
@@ -134,7 +144,6 @@ struct BodyDigests: Sendable {
 
     struct Finished: Sendable {
         let sha256: [UInt8]?
-        /// The MD5 in hexadecimal, which S3 clients expect as the ETag of a single-part upload.
         let etag: ObjectETag
         let checksums: [ObjectChecksum]
         let contentHash: [UInt8]?
@@ -148,9 +157,10 @@ struct BodyDigests: Sendable {
         if let size = declared.sizeBytes, size != self.sizeBytes {
             throw AccessError.bodyIncomplete
         }
-        let both = self.both?.finish()
-        let md5: [UInt8] = both?.md5 ?? (self.md5 ?? MD5Digest()).finish()
-        var sha256 = both?.sha256
+        let (both, only) = (self.both?.finish(), self.sha256?.finish())
+        let md5: [UInt8] = only != nil ? [] : both?.md5 ?? (self.md5 ?? MD5Digest()).finish()
+        let etag = only.map { ObjectETag(sha256: $0) } ?? ObjectETag(digest: md5)
+        var sha256 = both?.sha256 ?? only
         if let block = self.block, block.start == 0 { sha256 = block.digest.finish() }
         if let wanted = declared.sha256, wanted != sha256 {
             throw AccessError.bodyMismatch(.sha256)
@@ -169,7 +179,7 @@ struct BodyDigests: Sendable {
             checksums.append(ObjectChecksum(algorithm: .crc32c, value: wanted))
         }
         return Finished(
-            sha256: sha256, etag: ObjectETag(digest: md5), checksums: checksums,
+            sha256: sha256, etag: etag, checksums: checksums,
             contentHash: self.hashesBlocks ? self.blockHashes.finish() : nil,
             sizeBytes: self.sizeBytes, hashedBytes: self.hashedBytes)
     }

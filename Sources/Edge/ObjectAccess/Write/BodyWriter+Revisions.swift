@@ -22,7 +22,7 @@ extension BodyWriter {
         invariant(bytes.count <= CatalogLimits.blockBytes, "a revision has one block digest")
         let mayReuse = bytes.count >= 2 * RevisionPiece.minBytes
         let old = await self.readChunks(of: mayReuse ? previous : nil, in: bucket, on: loop)
-        let declared = DeclaredBody(sizeBytes: UInt64(bytes.count), wantsSHA256: true)
+        let declared = DeclaredBody(sizeBytes: UInt64(bytes.count), wantsMD5: false)
         let (pieces, digests) = await self.environment.blocking(.compute) {
             () -> ([RevisionPiece], BodyDigests) in
             var digests = BodyDigests(for: declared, hasBlocks: bucket.bucket.hasBlockDigests)
@@ -30,7 +30,7 @@ extension BodyWriter {
             return (RevisionPiece.all(of: bytes, reusing: old.map { $0.plain }), digests)
         }
         let changed: [BufferedBody] = pieces.filter { $0.reused == nil }.map {
-            (bytes: Array(bytes[$0.range]), declared: DeclaredBody())
+            (bytes: Array(bytes[$0.range]), declared: DeclaredBody(wantsMD5: false))
         }
         var stored = try await self.write(small: changed, in: bucket, loop, deadline)[...]
         var chunks: [StoredChunk] = []

@@ -68,7 +68,7 @@ package enum AttributesOperation {
     private static func parts(
         of reader: ObjectReader, _ request: S3Request
     ) async throws -> ObjectPartPage? {
-        guard ObjectResponse.isMultipart(reader.head), let table = reader.parts else {
+        guard reader.head.etag.isMultipart, let table = reader.parts else {
             return nil
         }
         let limit = try PageParameter.limit(

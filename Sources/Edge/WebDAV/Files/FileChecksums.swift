@@ -10,9 +10,10 @@ struct FileChecksums {
         if let sum = head.checksums.first(where: { $0.algorithm == .sha1 && $0.partCount == 0 }) {
             self.all.append("SHA1:\(Hex.encode(sum.value))")
         }
-        // The ETag of a multipart upload is longer, and isn't the content's MD5.
-        if head.etag.text.utf8.count == 32, Hex.decode(head.etag.text) != nil {
-            self.all.append("MD5:\(head.etag.text)")
+        if head.etag.isMD5 { self.all.append("MD5:\(head.etag.text)") }
+        // Desktop clients verify their downloads by this one too.
+        if self.all.isEmpty, head.etag.isFromSHA256, let sha256 = head.sha256 {
+            self.all.append("SHA256:\(Hex.encode(sha256))")
         }
     }
 

@@ -76,7 +76,8 @@ package enum FileMethods {
         var upload = self.upload(to: target, request)
         let sums = try self.describe(&upload, by: request.head)
         try await self.setPrecondition(of: &upload, at: target, sums, request)
-        let stored = try await self.store(ChecksummedBody(source, expected: sums), upload, request)
+        let body = ChecksummedBody(source, expected: sums, recordsSHA1: upload.recordsMD5)
+        let stored = try await self.store(body, upload, request)
         await self.respond(
             stored: stored, in: upload.drive, isNew: stored.item.number != target.item?.number,
             request)
@@ -115,6 +116,7 @@ package enum FileMethods {
             upload.attributes.contentType = type
         }
         upload.declared.sizeBytes = head.contentLength
+        upload.recordsMD5 = ClientQuirks(head).comparesHashes
         // Finder uploads with chunked encoding and declares the length in this header.
         if head.isChunked, let text = head.headers.nonEmptyText("x-expected-entity-length") {
             guard let size = UInt64(text) else {

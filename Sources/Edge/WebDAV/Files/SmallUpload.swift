@@ -67,7 +67,8 @@ struct SmallUpload {
         let sums = try FileMethods.describe(&upload, by: request.head)
         upload.precondition = self.precondition
         upload.conditions = self.conditions
-        let body = ChecksummedBody(BytesSource(bytes), expected: sums)
+        let body = ChecksummedBody(
+            BytesSource(bytes), expected: sums, recordsSHA1: upload.recordsMD5)
         let stored: LocatedItem
         do {
             stored = try await request.store(body, upload)
