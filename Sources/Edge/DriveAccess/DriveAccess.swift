@@ -320,7 +320,7 @@ package final class DriveAccess: Sendable {
         return min(free, .max - replacedBytes) + replacedBytes
     }
 
-    private static let largeFileBytes: UInt64 = 256 << 10
+    private static let largeFileBytes: UInt64 = 4 << 20
 
     private func store(
         _ source: any BodySource, _ upload: inout Upload, in bucket: OpenBucket,

@@ -63,11 +63,12 @@ package struct DAVRequest: DriveRequest {
 
     /// Resolves a URL path that is already decoded.
     ///
-    /// - Parameter isTarget: Whether this is the request's own URL. A `SmallUpload` then skips
+    /// - Parameter isTarget: Whether this is the request's own URL. An inline `SmallUpload` then skips
     ///   checking that a mounted item still exists, because its command does.
     package func locate(segments: [String], isTarget: Bool = false) async throws -> DAVPath {
         let place = try await self.locate(
-            ignoringMountCase: segments, trustsMounts: isTarget && SmallUpload(self.head) != nil)
+            ignoringMountCase: segments,
+            trustsMounts: isTarget && SmallUpload(self.head)?.isInline == true)
         if place.mount != nil {
             try ClientQuirks(self.head).checkMount(of: place, for: self.head.method)
         }
@@ -163,13 +164,14 @@ package struct DAVRequest: DriveRequest {
         return depth
     }
 
-    /// The limits for a request's XML body.
+    /// The limit of the elements in an XML body.
     private static let elementLimit = 1_000
-    private static let maxDocumentBytes = 256 << 10
+    /// The limit of a body that is read as a whole.
+    static let maxBodyBytes = 256 << 10
 
     /// Reads the whole body of a request that isn't a large upload.
     func body() async throws -> [UInt8] {
-        try await self.exchange.collectBody(limitBytes: Self.maxDocumentBytes)
+        try await self.exchange.collectBody(limitBytes: Self.maxBodyBytes)
     }
 
     /// Reads the body as XML. Returns `nil` if it is empty.

@@ -54,7 +54,7 @@ package enum FileMethods {
             throw DAVProblem(
                 .notImplemented, "The client is too old to upload large files. Update it")
         }
-        guard let small = SmallUpload(request.head) else {
+        guard let small = SmallUpload(request.head), small.isInline || path.mount == nil else {
             return try await request.discardingRefusedBody {
                 try await self.put(ExchangeBody(request.exchange), at: path, request)
             }

@@ -5,21 +5,25 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// A `PUT` whose body is stored inline, and whose conditions `PutFile` can check. It takes one
-/// command and no query.
+/// A `PUT` whose body is small enough to be kept in memory, and whose conditions `PutFile` can
+/// check. It takes one command and no query.
 ///
 /// If the drive refuses the command, `FileMethods` looks the target up and handles the request like
 /// any other. That path has the precise errors, and the cases that need more than one command.
 struct SmallUpload {
+    /// Whether the body needs no store. Others are sent only to the user's own drive like this,
+    /// since a refused one takes space until it is collected.
+    let isInline: Bool
     private var conditions = SaveConditions()
     private var precondition = ItemPrecondition.none
 
     /// Returns `nil` unless the request is such a `PUT`.
     init?(_ head: RequestHead) {
         guard head.method == .put, !head.isChunked, let size = head.contentLength,
-            size <= CatalogLimits.inlineBytes, !UnconditionalSave.isRequested(by: head),
+            size <= DAVRequest.maxBodyBytes, !UnconditionalSave.isRequested(by: head),
             !head.headers.contains("oc-conflictbaseetag"), var rest = Conditions(head.headers)
         else { return nil }
+        self.isInline = size <= CatalogLimits.inlineBytes
         let quirks = ClientQuirks(head)
         self.conditions.isCaseSensitive = !quirks.isCaseInsensitive
         // See `ClientQuirks.isDesktopSync`.
