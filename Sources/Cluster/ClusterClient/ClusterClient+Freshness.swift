@@ -125,6 +125,13 @@ package protocol LocalReplicas: Sendable {
     /// How often a replica has been fenced. Its earlier answers may have been wrong.
     var fenceCount: UInt64 { get }
 
+    /// Answers one of this node's own queries on the caller's loop, exactly as for another node.
+    ///
+    /// - Throws: `CallError` if the state can't be read, or there is no answer by the deadline.
+    func answer(
+        _ request: QueryRequest, by deadline: Instant
+    ) async throws(CallError) -> LeaderResponse<QueryAnswer>
+
     /// Answers from memory. Never blocks.
     func answerFromMemory(_ query: AnyQuery, in group: GroupID) -> LocalAnswer?
 

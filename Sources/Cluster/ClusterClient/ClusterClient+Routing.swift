@@ -26,7 +26,7 @@ extension ClusterClient {
                 () async throws(ClusterError) -> Call.Answer? in
                 try await self.callLeader(
                     of: group, each: { _ in call }, deadline: deadline,
-                    ignoringBreaker: ignoringBreaker, accepts: { page.reserveNow(for: $0) })
+                    ignoringBreaker: ignoringBreaker, accepts: { page.reserveNow($0) })
             }
             if let answer { return answer }
         } while try await page.waitIfRefused(by: self.lastStart(before: deadline))
@@ -63,12 +63,12 @@ extension ClusterClient {
     /// - Parameters:
     ///   - makeCall: Receives the number of attempts that were refused with `.timedOut`.
     ///   - mayShare: Whether the first attempt of a `ProposeRequest` may join a `SharedCall`.
-    ///   - accepts: Returns whether there is memory to keep an answer.
+    ///   - accepts: Returns whether there is memory to keep an answer of some size.
     /// - Returns: `nil` if there is none, or the call was refused with `.slotNotOwned`.
     func callLeader<Call: LeaderCall>(
         of group: GroupID, each makeCall: (Int) async throws(ClusterError) -> Call,
         deadline: Instant, ignoringBreaker: Bool = false, mayShare: Bool = false,
-        onError: (CallError) -> Void = { _ in }, accepts: (PeerResponse) -> Bool = { _ in true }
+        onError: (CallError) -> Void = { _ in }, accepts: (() -> Int) -> Bool = { _ in true }
     ) async throws(ClusterError) -> Call.Answer? {
         // Waiting nodes lead no data group, so the call might only time out.
         if group != .system, self.isWaitingForUpgrade { throw .unavailable(Self.upgradeAdvice) }
@@ -96,7 +96,7 @@ extension ClusterClient {
     private func tryReplicas<Call: LeaderCall>(
         of group: GroupID, each makeCall: (Int) async throws(ClusterError) -> Call,
         deadline: Instant, searchEnd: Instant, ignoringBreaker: Bool, mayShare: Bool,
-        onError: (CallError) -> Void, accepts: (PeerResponse) -> Bool
+        onError: (CallError) -> Void, accepts: (() -> Int) -> Bool
     ) async throws(ClusterError) -> Call.Answer? {
         var (attempts, timeouts, isInDoubt) = (0, 0, false)
         var (resend, silent) = (Resend?.none, Set<NodeID>())
@@ -108,8 +108,8 @@ extension ClusterClient {
                 if isInDoubt, case .overloaded = error { throw .unavailable("\(error)") }
                 throw error
             }
-            let (request, now) = (call.peerRequest, self.environment.now)
-            let mayHaveRun = isInDoubt || (timeouts > 0 && Self.isCommand(request))
+            let (kind, now) = (Call.kind, self.environment.now)
+            let mayHaveRun = isInDoubt || (timeouts > 0 && Self.isCommand(kind))
             if now >= (mayHaveRun ? deadline : searchEnd) { throw ClusterError.deadlinePassed }
             let (route, opensAt) = self.state.withLock {
                 ($0.routes.route(to: group), ignoringBreaker ? nil : $0.breaker.opensAt(for: group))
@@ -120,30 +120,30 @@ extension ClusterClient {
             }
             attempts += 1
             if attempts > 1 { self.counters.retries.add() }
-            let response: PeerResponse
+            let reply: Reply<Call>
             do throws(CallError) {
-                response = try await self.attempt(
-                    request, route, sharedIn: mayShare && attempts == 1 ? group : nil,
+                reply = try await self.attempt(
+                    call, route, sharedIn: mayShare && attempts == 1 ? group : nil,
                     by: min(deadline, opensAt ?? deadline))
             } catch {
                 onError(error)
                 try Self.checkLimits(of: call, after: error)
                 self.state.withLock { $0.routes.failed(route, for: group) }
                 if case .cancelled = error { throw .unavailable("the request was cancelled") }
-                let isLoss = Self.mayHaveCrashed(route, request, error, after: resend?.lostLeader)
+                let isLoss = Self.mayHaveCrashed(route, kind, error, after: resend?.lostLeader)
                 if isLoss, resend != nil { throw Self.twoLeadersLost }
-                if Self.isCommand(request), error == Self.noResponse { silent.insert(route.node) }
-                if Self.isCommand(request), Self.mayHaveRun(error) { isInDoubt = true }
+                if Self.isCommand(kind), error == Self.noResponse { silent.insert(route.node) }
+                if Self.isCommand(kind), Self.mayHaveRun(error) { isInDoubt = true }
                 try await self.pause(before: deadline)
                 if isLoss { resend = try await self.awaitResend(to: group, route.node, deadline) }
                 continue
             }
-            switch try Self.decode(response, to: call, from: route.node, onError) {
+            switch try Self.decode(reply, to: call, from: route.node, onError) {
             case .answer(let value):
-                self.answered(request.kind, by: route, for: group)
-                return accepts(response) ? value : nil
+                self.answered(kind, by: route, for: group)
+                return accepts({ reply.sizeBytes ?? Call.sizeBytes(of: value) }) ? value : nil
             case .refused(.slotNotOwned):
-                self.answered(request.kind, by: route, for: group)
+                self.answered(kind, by: route, for: group)
                 return nil
             // A command that may have run must keep its identity, so it is repeated here.
             case .refused(.busy) where !isInDoubt: throw .overloaded(.commands)
@@ -165,26 +165,58 @@ extension ClusterClient {
         if case .refused = error { try ClusterError.checkLimits(of: call) }
     }
 
-    private func attempt(
-        _ request: PeerRequest, _ route: GroupRoutes.Route, sharedIn group: GroupID?,
-        by limit: Instant
-    ) async throws(CallError) -> PeerResponse {
+    private enum Reply<Call: LeaderCall> {
+        case encoded(PeerResponse)
+        case local(Call.Response)
+
+        var sizeBytes: Int? {
+            guard case .encoded(let response) = self else { return nil }
+            return response.body.reduce(response.head.count) { $0 + $1.count }
+        }
+    }
+
+    private func attempt<Call: LeaderCall>(
+        _ call: Call, _ route: GroupRoutes.Route, sharedIn group: GroupID?, by limit: Instant
+    ) async throws(CallError) -> Reply<Call> {
         let end = self.environment.now + self.settings.attemptTimeout
-        let response: PeerResponse
-        // A command with less time would cut the attempt short for the others.
-        if let group, route.forwarder == nil, end <= limit {
-            response = try await SharedCall.attempt(
-                request, to: .init(group: group, leader: route.node), by: end, through: self)
+        let reply: Reply<Call>
+        if let response = try await self.answerLocally(call, route, by: min(end, limit)) {
+            reply = .local(response)
+        } else if let group, route.forwarder == nil, end <= limit {
+            // A command with less time would cut the attempt short for the others.
+            reply = .encoded(
+                try await SharedCall.attempt(
+                    call.peerRequest, to: .init(group: group, leader: route.node), by: end,
+                    through: self))
         } else {
-            response = try await self.call(route, request, deadline: min(end, limit))
+            reply = .encoded(
+                try await self.call(route, call.peerRequest, deadline: min(end, limit)))
         }
         if RarePath.leaderResponseLost.isForced { throw Self.noResponse }
-        return response
+        return reply
+    }
+
+    private func answerLocally<Call: LeaderCall>(
+        _ call: Call, _ route: GroupRoutes.Route, by deadline: Instant
+    ) async throws(CallError) -> Call.Response? {
+        guard route.node == self.node, route.forwarder == nil,
+            let replicas = self.state.withLock({ $0.localReplicas })
+        else { return nil }
+        let began = self.environment.now
+        do throws(CallError) { return try await call.answer(from: replicas, by: deadline) } catch {
+            self.suspect(self.node, after: error, within: deadline - began)
+            throw error
+        }
     }
 
     private static func decode<Call: LeaderCall>(
-        _ response: PeerResponse, to call: Call, from node: NodeID, _ onError: (CallError) -> Void
+        _ reply: Reply<Call>, to call: Call, from node: NodeID, _ onError: (CallError) -> Void
     ) throws(ClusterError) -> Call.Response {
+        let response: PeerResponse
+        switch reply {
+        case .local(let local): return local
+        case .encoded(let encoded): response = encoded
+        }
         do throws(FormatError) {
             let decoded = try Call.Response(decoding: response.fittedMessage)
             guard case .answer(let answer) = decoded, !call.matches(answer) else { return decoded }
@@ -200,8 +232,8 @@ extension ClusterClient {
     private static let twoLeadersLost = ClusterError.unavailable(
         "two leaders were lost while they held the command")
 
-    private static func isCommand(_ request: PeerRequest) -> Bool {
-        [MetaCallKind.propose, MetaCallKind.userCommand, MetaCallKind.signIn].contains(request.kind)
+    private static func isCommand(_ kind: UInt16) -> Bool {
+        [MetaCallKind.propose, MetaCallKind.userCommand, MetaCallKind.signIn].contains(kind)
     }
 
     /// Gives a command up while two nodes that received it don't respond. A crashed process keeps
@@ -225,9 +257,9 @@ extension ClusterClient {
     /// Returns whether a command may have crashed the node that it was sent to. Such a command is
     /// resent only once, so that it can't stop one leader after another.
     private static func mayHaveCrashed(
-        _ route: GroupRoutes.Route, _ request: PeerRequest, _ error: CallError, after lost: NodeID?
+        _ route: GroupRoutes.Route, _ kind: UInt16, _ error: CallError, after lost: NodeID?
     ) -> Bool {
-        guard Self.isCommand(request) else { return false }
+        guard Self.isCommand(kind) else { return false }
         guard route.forwarder != nil else { return error == .connectionLost(mayHaveRun: true) }
         // A forwarder may notice the same crash later.
         guard case .refused(MetaCallRefusal.outcomeUnknown, _) = error else { return false }
@@ -325,16 +357,19 @@ extension ClusterClient {
         do throws(CallError) {
             return try await self.peers.call(node, request, deadline: deadline)
         } catch {
-            switch error {
-            case .unreachable, .connectionLost: self.suspect(node)
-            // A much shorter timeout says nothing about the node.
-            case .deadlineExceeded where deadline - began >= self.settings.attemptTimeout / 2:
-                self.suspect(node)
-            case .deadlineExceeded, .refused, .overloaded, .cancelled, .shuttingDown, .malformed,
-                .tooLarge, .responseTooLarge:
-                break
-            }
+            self.suspect(node, after: error, within: deadline - began)
             throw error
+        }
+    }
+
+    private func suspect(_ node: NodeID, after error: CallError, within timeout: Duration) {
+        switch error {
+        case .unreachable, .connectionLost: self.suspect(node)
+        // A much shorter timeout says nothing about the node.
+        case .deadlineExceeded where timeout >= self.settings.attemptTimeout / 2: self.suspect(node)
+        case .deadlineExceeded, .refused, .overloaded, .cancelled, .shuttingDown, .malformed,
+            .tooLarge, .responseTooLarge:
+            break
         }
     }
 

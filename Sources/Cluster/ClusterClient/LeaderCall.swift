@@ -12,12 +12,29 @@ package protocol LeaderCall: WireMessage, Equatable {
 
     /// Returns whether an answer can belong to this request. If not, it counts as malformed.
     func matches(_ answer: Answer) -> Bool
+
+    /// Answers the call from this node's own replica, without encoding it. By default it returns
+    /// `nil`, and the call is sent as to any other node.
+    ///
+    /// - Throws: `CallError` as such a call would.
+    func answer(
+        from replicas: any LocalReplicas, by deadline: Instant
+    ) async throws(CallError) -> LeaderResponse<Answer>?
+
+    /// Returns about the size of the encoding of an answer from `answer(from:by:)`.
+    static func sizeBytes(of answer: Answer) -> Int
 }
 
 extension LeaderCall {
     package typealias Response = LeaderResponse<Answer>
 
     package func matches(_ answer: Answer) -> Bool { true }
+
+    package func answer(
+        from replicas: any LocalReplicas, by deadline: Instant
+    ) async throws(CallError) -> LeaderResponse<Answer>? { nil }
+
+    package static func sizeBytes(of answer: Answer) -> Int { 0 }
 
     /// The call, followed by the current tenant unless that is the system.
     package var peerRequest: PeerRequest {

@@ -194,6 +194,14 @@ package enum Freshness: UInt8, WireMessage {
     package let group: GroupID
     package let freshness: Freshness
     package let query: AnyQuery
+
+    package func answer(
+        from replicas: any LocalReplicas, by deadline: Instant
+    ) async throws(CallError) -> LeaderResponse<QueryAnswer>? {
+        try await replicas.answer(self, by: deadline)
+    }
+
+    package static func sizeBytes(of answer: QueryAnswer) -> Int { answer.answer.sizeBytes }
 }
 
 /// The answer to a query, from a state that has applied at least `applied`.

@@ -1,5 +1,4 @@
 import IORuntime
-import PeerTransport
 import Primitives
 import Synchronization
 
@@ -21,9 +20,9 @@ struct PageReservation {
         self.applies = isRepeatable && kind != .lookups
     }
 
-    mutating func reserveNow(for response: PeerResponse) -> Bool {
+    mutating func reserveNow(_ sizeBytes: () -> Int) -> Bool {
         guard self.applies else { return true }
-        let own = response.body.reduce(response.head.count) { $0 + $1.count }
+        let own = sizeBytes()
         let count = PageCollection.current?.add(own) ?? own
         guard count > RequestMemory.freeBytes / 4, let memory = TenantContext.current.memory,
             memory.reservedBytes(for: .buffers) == 0,

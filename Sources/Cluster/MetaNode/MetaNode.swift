@@ -96,9 +96,7 @@ package actor MetaNode {
         case envelope(RaftEnvelope, from: NodeID, at: Instant)
         case propose([Evaluator.Proposal])
         case evaluated(GroupID, Evaluator.Outcome)
-        case read(
-            GroupID, requestID: UInt64, follower: NodeID?,
-            UnsafeContinuation<Result<LogIndex, GroupRefusal>, Never>)
+        case read(GroupID, ReadWaiter)
         case giveUp(GroupID, requestID: UInt64)
         case written([(group: GroupID, token: WriteToken, messages: [Outgoing])])
         case applied(GroupID, AppliedRun)
@@ -285,16 +283,15 @@ package actor MetaNode {
                 driver.evaluator.received(proposal)
             }
         case .evaluated(let group, let outcome): self.groups[group]?.evaluator.evaluated(outcome)
-        case .read(let group, let requestID, let follower, let answer):
+        case .read(let group, let waiter):
             guard let driver = self.groups[group] else {
-                return answer.resume(returning: .failure(.noSuchGroup))
+                return waiter.answer.resume(returning: .failure(.noSuchGroup))
             }
             guard !driver.isHalted, !driver.isFenced else {
-                return answer.resume(returning: .failure(.notLeader(hint: nil)))
+                return waiter.answer.resume(returning: .failure(.notLeader(hint: nil)))
             }
-            driver.waiters.asked(
-                ReadWaiter(requestID: requestID, isAppliedFirst: follower == nil, answer: answer))
-            self.step(group, .readIndex(requestID: requestID, follower: follower))
+            driver.waiters.asked(waiter)
+            self.step(group, .readIndex(requestID: waiter.requestID, follower: waiter.follower))
         case .giveUp(let group, let requestID):
             self.groups[group]?.evaluator.giveUp(requestID)
             self.groups[group]?.waiters.giveUp(requestID)
@@ -349,7 +346,7 @@ package actor MetaNode {
     private static func refuse(_ work: Work) {
         switch work {
         case .propose(let proposals): Evaluator.refuse(proposals, .notLeader(hint: nil))
-        case .read(_, _, _, let answer): answer.resume(returning: .failure(.notLeader(hint: nil)))
+        case .read(_, let waiter): waiter.answer.resume(returning: .failure(.notLeader(hint: nil)))
         case .tick, .envelope, .giveUp, .written, .applied, .loaded, .flushed, .lost, .gone,
             .evaluated, .input, .standForElection:
             break

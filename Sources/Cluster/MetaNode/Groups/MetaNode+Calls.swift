@@ -240,11 +240,7 @@ extension MetaNode {
         guard CallTable.allows(query: request.query.rules, from: caller) else {
             throw CallFailure(.forbidden(to: caller))
         }
-        if let list = request.query.query as? DeletionsQuery, list.node == caller.node {
-            self.activity.storeAsked(
-                list.node, isDiskFull: list.isDiskFull, at: self.environment.now)
-            self.activity.note(list.node, wantsHoldings: list.wantsHoldings, of: request.group)
-        }
+        self.note(request, askedBy: caller.node)
         let found = try await self.query(request)
         var answer = found.answer.withoutSecrets
         if request.query.query is BucketQuery,
@@ -258,16 +254,29 @@ extension MetaNode {
         return QueryAnswer(answer, applied: found.applied, cost: found.cost)
     }
 
+    private nonisolated func note(_ request: QueryRequest, askedBy node: NodeID) {
+        guard request.query.rules.tag == DeletionsQuery.rules.tag,
+            let list = request.query.query as? DeletionsQuery, list.node == node
+        else { return }
+        self.activity.storeAsked(node, isDiskFull: list.isDiskFull, at: self.environment.now)
+        self.activity.note(node, wantsHoldings: list.wantsHoldings, of: request.group)
+    }
+
     /// Answers a query without removing the wrapped secrets from the answer.
     ///
+    /// - Parameter deadline: When to give up with `.timedOut`. A call from another node needs none,
+    ///   since its caller doesn't depend on the answer to stop waiting.
     /// - Throws: `GroupRefusal` or `StoreError`.
-    nonisolated func query(_ request: QueryRequest) async throws -> QueryAnswer {
+    nonisolated func query(
+        _ request: QueryRequest, by deadline: Instant? = nil
+    ) async throws -> QueryAnswer {
         guard let state = self.states[request.group] else { throw GroupRefusal.noSuchGroup }
         guard !self.isFenced(request.group) else { throw GroupRefusal.notLeader(hint: nil) }
         self.counters.queries.add()
         var applied = LogIndex.zero
         switch request.freshness {
-        case .linearizable: applied = try await self.readIndex(of: request.group).get()
+        case .linearizable:
+            applied = try await self.readIndex(of: request.group, by: deadline).get()
         case .local: break
         case .leaderLocal: try await self.requireLeading(request.group)
         }
@@ -275,7 +284,25 @@ extension MetaNode {
             self.counters.queriesFromCache.add()
             return QueryAnswer(answer, applied: applied)
         }
-        return try await self.answer(request.query, from: state, reached: applied, on: self.loop)
+        guard let deadline else {
+            return try await self.answer(
+                request.query, from: state, reached: applied, on: self.loop)
+        }
+        // A read of a hung disk can't be interrupted, so it needs a task that can be left behind.
+        let clients = self.environment.loopRoles.clients
+        let loop = clients.first { $0.isIsolatingCurrentContext() == true } ?? self.loop
+        let result = OneShot<Result<QueryAnswer, any Error>>()
+        let read = loop.spawn(for: TenantContext(TenantContext.current.tenant), isShared: true) {
+            [applied] in
+            do {
+                let found = try await self.answer(
+                    request.query, from: state, reached: applied, on: loop)
+                result.send(.success(found))
+            } catch { result.send(.failure(error)) }
+        }
+        if let outcome = await result.receive(on: loop, by: deadline) { return try outcome.get() }
+        read.cancel()
+        throw GroupRefusal.timedOut
     }
 
     /// Queries a state, and retries on its replacement if it was closed meanwhile. The replacement
@@ -327,13 +354,15 @@ extension MetaNode {
     /// - Parameter follower: The replica for which the caller will wait instead. The read index is
     ///   then returned as soon as it is confirmed.
     nonisolated func readIndex(
-        of group: GroupID, for follower: NodeID? = nil
+        of group: GroupID, for follower: NodeID? = nil, by deadline: Instant? = nil
     ) async -> Result<LogIndex, GroupRefusal> {
         let requestID = self.makeRequestID()
         self.counters.readIndexes.add()
         return await withTaskCancellationHandler {
             await withUnsafeContinuation { answer in
-                self.post(.read(group, requestID: requestID, follower: follower, answer))
+                let waiter = ReadWaiter(
+                    requestID: requestID, follower: follower, deadline: deadline, answer: answer)
+                self.post(.read(group, waiter))
                 if Task.isCancelled { self.post(.giveUp(group, requestID: requestID)) }
             }
         } onCancel: {
@@ -371,6 +400,24 @@ extension MetaNode {
 
 extension MetaNode: LocalReplicas {
     package nonisolated var fenceCount: UInt64 { self.counters.fences.value }
+
+    package nonisolated func answer(
+        _ request: QueryRequest, by deadline: Instant
+    ) async throws(CallError) -> LeaderResponse<QueryAnswer> {
+        self.note(request, askedBy: self.node)
+        do {
+            let found = try await self.query(request, by: deadline)
+            return .answer(
+                QueryAnswer(found.answer.withoutSecrets, applied: found.applied, cost: found.cost))
+        } catch let refusal as GroupRefusal {
+            if Task.isCancelled { throw .cancelled(mayHaveRun: true) }
+            if self.environment.now >= deadline { throw .deadlineExceeded(mayHaveRun: true) }
+            return .refused(refusal)
+        } catch {
+            throw .refused(
+                code: MetaCallRefusal.state, message: "cannot read the group's state: \(error)")
+        }
+    }
 
     package nonisolated func answerFromMemory(
         _ query: AnyQuery, in group: GroupID

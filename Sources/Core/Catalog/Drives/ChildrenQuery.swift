@@ -50,6 +50,17 @@ import Wire
         page.locks += try locks.on(page.children.items, of: target.path.items)
         return page
     }
+
+    /// Encoding the children only to measure them would take a tenth of a listing's time.
+    public static func sizeBytes(of page: FolderPage) -> Int {
+        let fixedBytes = 320
+        var rest = page
+        rest.children = Page()
+        return page.children.reduce(rest.encoded.count) { sum, child in
+            sum + fixedBytes + child.name.utf8.count + child.properties.count
+                + (child.file?.head.attributes.sizeBytes ?? 0)
+        }
+    }
 }
 
 /// A folder and one page of its children.

@@ -27,6 +27,11 @@ import Wire
         self.result(of: Q.self)?.found
     }
 
+    /// See `Query.sizeBytes(of:)`.
+    public var sizeBytes: Int {
+        if case .found(let answer) = self { answer.sizeBytes } else { 0 }
+    }
+
     /// See `Query.withoutSecrets`.
     public var withoutSecrets: CatalogAnswer {
         switch self {
@@ -63,6 +68,13 @@ public struct AnyAnswer: WireMessage, Equatable {
 
     public static func == (a: Self, b: Self) -> Bool { a.encoded == b.encoded }
 
+    fileprivate var sizeBytes: Int {
+        switch self.content {
+        case .value(let value): value.sizeBytes
+        case .bytes(let bytes): bytes.count
+        }
+    }
+
     fileprivate var withoutSecrets: AnyAnswer {
         switch self.content {
         case .value(let value): value.withoutSecrets
@@ -88,6 +100,7 @@ public struct AnyAnswer: WireMessage, Equatable {
 
 private protocol AnswerValue: Sendable {
     var bytes: [UInt8] { get }
+    var sizeBytes: Int { get }
     var withoutSecrets: AnyAnswer { get }
 }
 
@@ -99,6 +112,8 @@ private struct Value<Q: Query>: AnswerValue {
         Q.write(self.answer, into: &writer)
         return writer.bytes
     }
+
+    var sizeBytes: Int { Q.sizeBytes(of: self.answer) }
 
     var withoutSecrets: AnyAnswer {
         AnyAnswer(Q.withoutSecrets(self.answer), to: Q.self)

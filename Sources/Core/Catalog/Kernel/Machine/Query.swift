@@ -30,6 +30,9 @@ public protocol Query: WireMessage, Equatable {
     /// nothing that depends on the result gets a lease.
     func invalidations(of result: QueryResult<Answer>) -> [Invalidation]?
 
+    /// Returns about the size of an answer's encoding. By default it encodes the answer.
+    static func sizeBytes(of answer: Answer) -> Int
+
     // The answer's codec. The defaults cover a `WireMessage`, an array of them, and bytes.
 
     static func write(_ answer: Answer, into writer: inout ByteWriter)
@@ -40,6 +43,12 @@ extension Query {
     public var slot: Slot? { nil }
     public func invalidations(of result: QueryResult<Answer>) -> [Invalidation]? { nil }
     public static func withoutSecrets(_ answer: Answer) -> Answer { answer }
+
+    public static func sizeBytes(of answer: Answer) -> Int {
+        var writer = ByteWriter()
+        Self.write(answer, into: &writer)
+        return writer.bytes.count
+    }
 }
 
 extension Query where Answer: WireMessage {

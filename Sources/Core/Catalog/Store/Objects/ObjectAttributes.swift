@@ -15,14 +15,17 @@ import Wire
         self.contentType?.utf8.count ?? 0 <= CatalogLimits.mediaTypeBytes
     }
 
+    /// About the size of their encoding.
+    var sizeBytes: Int {
+        // Each name and value is stored with its length.
+        let lengthBytes = 8 * (self.headers.count + self.metadata.count)
+        return (self.contentType?.utf8.count ?? 0) + ObjectHeader.sizeBytes(of: self.headers)
+            + ObjectHeader.sizeBytes(of: self.metadata) + lengthBytes + self.controls.tagBytes
+    }
+
     /// Returns the `ItemQuota` weight of a row with these attributes, and an object's key.
     func weight(with key: ObjectKey? = nil) -> UInt64 {
-        let all = self.headers + self.metadata
-        let textBytes = (self.contentType?.utf8.count ?? 0) + (key?.utf8.count ?? 0)
-        // Each name and value is stored with its length.
-        return ItemWeight.of(
-            metadataBytes: textBytes + ObjectHeader.sizeBytes(of: all) + 8 * all.count
-                + self.controls.tagBytes)
+        ItemWeight.of(metadataBytes: self.sizeBytes + (key?.utf8.count ?? 0))
     }
 
     private var isWellFormed: Bool {
