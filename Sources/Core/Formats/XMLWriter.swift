@@ -130,16 +130,42 @@ public struct XMLWriter: Sendable {
         self.bytes += "</\(name)>".utf8
     }
 
-    /// Writes an element around what `content` writes, or an empty-element tag if that is nothing.
+    /// The start and end tags of an element, for a name that is written many times.
+    public struct Tags: Sendable {
+        fileprivate let start: [UInt8]
+        fileprivate let end: [UInt8]
+    }
+
+    /// Returns the tags of a name. They declare its namespace unless the writer has that prefix.
     ///
-    /// A namespace that isn't among the writer's prefixes is declared on the element.
-    public mutating func element(_ name: XMLName, _ content: (inout XMLWriter) -> Void) {
+    /// - Parameter own: The prefix for a namespace that must be declared.
+    public func tags(of name: XMLName, declaring own: String = "x") -> Tags {
         let declared = self.prefixes.first { $0.value.hasSameBytes(as: name.space) }?.key
-        let prefix = name.space.isEmpty ? nil : declared ?? "x"
-        self.append("<")
-        self.append(name.local, prefix: prefix)
-        if prefix != nil, declared == nil { self.attribute("xmlns:x", name.space) }
-        self.finishElement(name.local, prefix: prefix, content)
+        let prefix = name.space.isEmpty ? nil : declared ?? own
+        var xml = XMLWriter(hasDeclaration: false, invalidCharacters: self.invalidCharacters)
+        xml.append("<")
+        xml.append(name.local, prefix: prefix)
+        if prefix != nil, declared == nil { xml.attribute("xmlns:\(own)", name.space) }
+        xml.append(">")
+        let start = xml.takeBytes()
+        xml.append("</")
+        xml.append(name.local, prefix: prefix)
+        xml.append(">")
+        return Tags(start: start, end: xml.bytes)
+    }
+
+    /// Writes an element around what `content` writes, or an empty-element tag if that is nothing.
+    public mutating func element(_ tags: Tags, _ content: (inout XMLWriter) -> Void) {
+        self.bytes.append(contentsOf: tags.start)
+        let contentStart = self.bytes.count
+        content(&self)
+        guard self.bytes.count == contentStart else { return self.bytes += tags.end }
+        self.bytes[contentStart - 1] = UInt8(ascii: "/")
+        self.append(">")
+    }
+
+    public mutating func element(_ name: XMLName, _ content: (inout XMLWriter) -> Void) {
+        self.element(self.tags(of: name), content)
     }
 
     /// Writes a parsed element with its own namespace declarations, so that it has the same
@@ -160,7 +186,12 @@ public struct XMLWriter: Sendable {
                 self.attribute("a\(index):\(name.local)", value)
             }
         }
-        self.finishElement(element.name, prefix: nil) { $0.contents(of: element) }
+        guard !element.contents.isEmpty else { return self.append("/>") }
+        self.append(">")
+        self.contents(of: element)
+        self.append("</")
+        self.append(utf8Of: element.name)
+        self.append(">")
     }
 
     // MARK: Content
@@ -189,28 +220,18 @@ public struct XMLWriter: Sendable {
     /// Writes markup without escaping. It must be well-formed, such as a result of `fragment`.
     public mutating func raw(_ markup: String) { self.append(utf8Of: markup) }
 
+    /// Writes literal markup.
+    public mutating func literal(_ markup: StaticString) { self.append(markup) }
+
+    /// Lets `append` add text that needs no escaping, such as a number or a percent-encoded path.
+    public mutating func plain(_ append: (inout [UInt8]) -> Void) { append(&self.bytes) }
+
     private mutating func attribute(_ name: String, _ value: String) {
         self.append(" ")
         self.append(utf8Of: name)
         self.append("=\"")
         self.text(value)
         self.append("\"")
-    }
-
-    /// Ends the current start tag, then writes the content and the end tag.
-    private mutating func finishElement(
-        _ name: String, prefix: String?, _ content: (inout XMLWriter) -> Void
-    ) {
-        self.append(">")
-        let contentStart = self.bytes.count
-        content(&self)
-        if self.bytes.count == contentStart {
-            self.bytes[contentStart - 1] = UInt8(ascii: "/")
-        } else {
-            self.append("</")
-            self.append(name, prefix: prefix)
-        }
-        self.append(">")
     }
 
     private mutating func append(_ name: String, prefix: String?) {

@@ -73,6 +73,7 @@ enum SearchMethods {
             try PropertySelection.propertyNames(in: properties))
         let base = DAVPath.treePrefix(of: request.user)
         var response = MultiStatus()
+        let plan = PropertyPlan(wanted)
         let results = try await TreeSearch(request).find(criteria, below: top)
         for found in results.found {
             let item = found.located.item
@@ -85,7 +86,7 @@ enum SearchMethods {
             view.displayName = found.names.last?.description
             view.isFavorite = found.isFavorite
             let path = base + DAVPath.escaped(found.names.map(\.description))
-            wanted.describe(
+            plan.describe(
                 view, at: item.isFolder ? path + "/" : path, in: &response)
         }
         // RFC 5323 adds an entry with status 507, but a client may take each entry for a file.

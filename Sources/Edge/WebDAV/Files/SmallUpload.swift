@@ -85,8 +85,19 @@ struct SmallUpload {
 extension FileStamp {
     /// The file's ETag in WebDAV, without quotes.
     package var etag: String {
-        let date = self.modifiedMilliseconds.map { "-" + String($0, radix: 36) }
-        return "\(self.item)-\(self.version)\(date ?? "")"
+        var text: [UInt8] = []
+        text.reserveCapacity(64)
+        self.appendETag(to: &text)
+        return String(repairing: text)
+    }
+
+    func appendETag(to text: inout [UInt8]) {
+        text += self.item.text.utf8
+        text.append(UInt8(ascii: "-"))
+        self.version.append(to: &text)
+        guard let date = self.modifiedMilliseconds else { return }
+        text.append(UInt8(ascii: "-"))
+        text += String(date, radix: 36).utf8
     }
 
     /// Parses the form that `etag` produces.

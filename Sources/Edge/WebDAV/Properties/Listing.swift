@@ -47,7 +47,6 @@ struct Listing {
     private var sharees: [ItemNumber: [Sharee]] = [:]
     /// Whether the item is an entry in another folder's listing, as a mount is.
     private var isEntry = false
-    private let wantedIfUnlocked: PropertySelection
     /// The locks of the listed files, if the client asks for them.
     private var appLocks: [ItemNumber: AppLock] = [:]
     private var driveDetails: (ownerName: String?, allowsMemberLink: Bool) = (nil, false)
@@ -65,7 +64,6 @@ struct Listing {
         self.folder = folder
         self.href = href
         self.wanted = wanted
-        self.wantedIfUnlocked = wanted.withoutLockDetails
         self.hasChildren = hasChildren
         self.request = request
         self.quirks = ClientQuirks(request.head)
@@ -91,18 +89,15 @@ struct Listing {
                     mounts: self.mounts.present) : ListedPage(children: children))
         await self.findAppLocks(of: located.item.isFolder ? children : [located.item], page.locks)
         try await self.findDriveDetails(of: located)
-        if isFirst { try await self.describeTop(page, &response) }
-        for child in children {
-            // The item was just created. Given two entries with one name, a client would drop one.
-            guard !self.mounts.present.contains(where: { $0.mount.name.key == child.name.key })
-            else {
-                throw DAVProblem(
-                    Refusal(.unavailable, cause: "an item has the same name as a mounted share"))
-            }
-            self.describe(
-                child, in: located, at: self.path(of: child, named: child.name),
-                as: page.role(child), locks: page.locks(child), &response)
+        let plan = self.plan(isLocked: false)
+        if isFirst { try await self.describeTop(page, plan, &response) }
+        let mounted = Set(self.mounts.present.map(\.mount.name.key))
+        // The item was just created. Given two entries with one name, a client would drop one.
+        guard mounted.isEmpty || !children.contains(where: { mounted.contains($0.name.key) }) else {
+            throw DAVProblem(
+                Refusal(.unavailable, cause: "an item has the same name as a mounted share"))
         }
+        self.describe(children: page, plan, &response)
         self.after = children.last?.name.key
         self.isAtEnd = !hasMore
         if hasMore, self.begun == nil { self.begun = located.item.change }
@@ -113,10 +108,8 @@ struct Listing {
         if self.isAtEnd, begun != located.item.change {
             let missed = try await self.missed(since: begun, in: located)
             try await self.note(ListedPage(children: missed))
-            for item in missed {
-                self.describe(
-                    item, in: located, at: self.path(of: item, named: item.name), &response)
-            }
+            let late = Page(located: located, children: missed, role: { _ in located.role })
+            self.describe(children: late, plan, &response)
         }
     }
 
@@ -149,7 +142,9 @@ struct Listing {
     }
 
     /// Adds the folder itself and its mounts.
-    private func describeTop(_ page: Page, _ response: inout MultiStatus) async throws {
+    private func describeTop(
+        _ page: Page, _ plan: PropertyPlan, _ response: inout MultiStatus
+    ) async throws {
         let located = page.located
         let isOpen = located.item.isFolder && !self.href.hasByteSuffix("/")
         var driveCreated: Timestamp?
@@ -163,9 +158,13 @@ struct Listing {
             media = try await self.request.query(
                 MediaDetailsQuery(of: self.folder, in: self.drive, for: self.request.subject))
         }
-        self.describe(
-            located.item, in: located, at: isOpen ? self.href + "/" : self.href,
-            locks: page.locks(located.item), driveCreated: driveCreated, media: media, &response)
+        let href = isOpen ? self.href + "/" : self.href
+        var view = self.view(of: located.item, in: located, locks: page.locks(located.item)) {
+            href
+        }
+        (view.driveCreated, view.media) = (driveCreated, media)
+        (view.appLock == nil ? plan : self.plan(isLocked: true))
+            .describe(view, at: href, in: &response)
         guard self.hasChildren else { return }
         let drives = self.wanted.needsQuota ? self.mounts.present.map(\.mount.item.drive) : []
         let available = try await PropertyMethods.availableBytes(in: drives, self.request)
@@ -185,7 +184,9 @@ struct Listing {
             listing.prefetched = found.page
             await listing.findAppLocks(of: [item]) { _ in found.locks }
             let locks = self.wanted.needsLocks ? try await listing.page().locks(item) : []
-            listing.describe(item, in: found.located, at: listing.href, locks: locks, &response)
+            let view = listing.view(of: item, in: found.located, locks: locks) { listing.href }
+            (view.appLock == nil ? plan : self.plan(isLocked: true))
+                .describe(view, at: listing.href, in: &response)
         }
     }
 
@@ -232,11 +233,16 @@ struct Listing {
     }
 
     private func path(of item: Item, named name: ItemName) -> String {
-        var path = Array(self.href.utf8)
+        var path: [UInt8] = []
+        self.appendPath(of: item, named: name, to: &path)
+        return String(repairing: path)
+    }
+
+    private func appendPath(of item: Item, named name: ItemName, to path: inout [UInt8]) {
+        path += self.href.utf8
         if path.last != UInt8(ascii: "/") { path.append(UInt8(ascii: "/")) }
         path += PercentCoding.encode(name.utf8)
         if item.isFolder { path.append(UInt8(ascii: "/")) }
-        return String(repairing: path)
     }
 
     private struct Page {
@@ -276,11 +282,34 @@ struct Listing {
             role: page.role(on:), locks: page.locks(at: self.request.drives.clusterTime))
     }
 
-    private func describe(
-        _ item: Item, in located: LocatedItem, at href: String, as role: DriveRole? = nil,
-        locks: [Lock] = [], driveCreated: Timestamp? = nil, media: MediaDetails? = nil,
-        _ response: inout MultiStatus
-    ) {
+    private func plan(isLocked: Bool) -> PropertyPlan {
+        // The sync engine skips the properties with status 404, which are a fifth of a listing.
+        PropertyPlan(
+            isLocked ? self.wanted : self.wanted.withoutLockDetails,
+            isMinimal: self.quirks.isSyncEngine && self.hasChildren)
+    }
+
+    private func describe(children page: Page, _ plan: PropertyPlan, _ response: inout MultiStatus)
+    {
+        let ifLocked = self.appLocks.isEmpty ? plan : self.plan(isLocked: true)
+        // The client may have spelled the folder's path with characters that XML escapes.
+        let isPlain = self.href.escapedForXML.hasSameBytes(as: self.href)
+        response.add(count: page.children.count) { index, xml in
+            let child = page.children[index]
+            let view = self.view(
+                of: child, in: page.located, as: page.role(child), locks: page.locks(child)
+            ) { self.path(of: child, named: child.name) }
+            (view.appLock == nil ? plan : ifLocked).write(view, to: &xml) { xml in
+                guard isPlain else { return xml.text(self.path(of: child, named: child.name)) }
+                xml.plain { self.appendPath(of: child, named: child.name, to: &$0) }
+            }
+        }
+    }
+
+    private func view(
+        of item: Item, in located: LocatedItem, as role: DriveRole? = nil, locks: [Lock],
+        href: () -> String
+    ) -> ItemView {
         let isSelf = item.number == located.item.number
         var view = ItemView(
             item, id: self.request.syncID(of: item, in: self.drive), owner: located.owner,
@@ -289,12 +318,10 @@ struct Listing {
         // An office application would take its own user's lock for somebody else's.
         view.locks = locks.filter { !self.request.subject.isExempt(from: $0) }.map { lock in
             ActiveLock(
-                lock, seenAt: href, nameCount: self.folder.names.count + (isSelf ? 0 : 1),
+                lock, seenAt: href(), nameCount: self.folder.names.count + (isSelf ? 0 : 1),
                 ancestors: located.ancestors + (isSelf ? [] : [item.number]),
                 now: self.request.drives.clusterTime)
         }
-        view.driveCreated = driveCreated
-        view.media = media
         view.isFavorite = self.favorites.contains(DriveItem(item.number, in: self.drive))
         view.sharees = self.sharees[item.number] ?? []
         view.linkPrefix = self.linkPrefix
@@ -309,9 +336,6 @@ struct Listing {
             view.etag = etag
         }
         view.modified = self.quirks.time(item.modified)
-        let wanted = view.appLock == nil ? self.wantedIfUnlocked : self.wanted
-        // The sync engine skips the properties with status 404, which are a fifth of a listing.
-        let isMinimal = self.quirks.isSyncEngine && (self.hasChildren || self.isEntry)
-        wanted.describe(view, at: href, isMinimal: isMinimal, in: &response)
+        return view
     }
 }

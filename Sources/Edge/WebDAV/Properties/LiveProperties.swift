@@ -102,7 +102,9 @@ struct LiveProperty: Sendable {
     let name: XMLName
     /// Whether an `allprop` request returns it.
     let isInAllprop: Bool
-    private let value: @Sendable (ItemView) -> DAVProperty.Value?
+    let tags: XMLWriter.Tags
+    /// Returns this property of an item, or `nil` if the item doesn't have it.
+    let value: @Sendable (ItemView) -> DAVProperty.Value?
 
     private init(
         _ name: XMLName, isInAllprop: Bool = false,
@@ -110,6 +112,7 @@ struct LiveProperty: Sendable {
     ) {
         self.name = name
         self.isInAllprop = isInAllprop
+        self.tags = DAVProperty.tags(of: name)
         self.value = value
     }
 
@@ -118,11 +121,6 @@ struct LiveProperty: Sendable {
         _ text: @escaping @Sendable (ItemView) -> String?
     ) -> LiveProperty {
         LiveProperty(name, isInAllprop: isInAllprop) { text($0).map { .text($0) } }
-    }
-
-    /// Returns this property of an item, or `nil` if the item doesn't have it.
-    func of(_ view: ItemView) -> DAVProperty? {
-        self.value(view).map { DAVProperty(self.name, value: $0) }
     }
 
     static let favoriteName = XMLName.ownCloud("favorite")
@@ -139,12 +137,15 @@ struct LiveProperty: Sendable {
             $0.item.isFolder ? nil : "\($0.item.bytes)"
         },
         .text(.dav("getcontenttype"), isInAllprop: true) { $0.item.mediaType },
-        .text(.dav("getetag"), isInAllprop: true) { "\"\($0.etag ?? $0.item.davETag)\"" },
-        .text(.dav("getlastmodified"), isInAllprop: true) {
-            HTTPDate.text($0.modified ?? $0.item.modified)
+        LiveProperty(.dav("getetag"), isInAllprop: true) {
+            if $0.etag == nil, let stamp = $0.item.stamp { return .etag(stamp) }
+            return .text("\"\($0.etag ?? $0.item.davETag)\"")
         },
-        .text(.dav("lastmodified")) { $0.item.isFolder ? nil : HTTPDate.text($0.item.modified) },
-        .text(Self.windowsModified) { $0.item.isFolder ? nil : HTTPDate.text($0.item.modified) },
+        LiveProperty(.dav("getlastmodified"), isInAllprop: true) {
+            .date($0.modified ?? $0.item.modified)
+        },
+        LiveProperty(.dav("lastmodified")) { $0.item.isFolder ? nil : .date($0.item.modified) },
+        LiveProperty(Self.windowsModified) { $0.item.isFolder ? nil : .date($0.item.modified) },
         .text(.dav("creationdate"), isInAllprop: true) { ISOTime.textInSeconds($0.item.created) },
         LiveProperty(.dav("supportedlock"), isInAllprop: true) { _ in
             .elements { $0.raw(Self.supportedLocks) }

@@ -113,49 +113,4 @@ package enum PropertySelection: Equatable {
         guard case .named(let names) = self else { return false }
         return names.contains(.ownCloud("data-fingerprint"))
     }
-
-    /// Adds an item to the response, with its properties in the requested order.
-    ///
-    /// - Parameter isMinimal: Whether to omit those that it lacks, as in RFC 8144 §2.1.
-    package func describe(
-        _ view: ItemView, at href: String, isMinimal: Bool = false, in response: inout MultiStatus
-    ) {
-        response.add(href, self.groups(of: view, isMinimal: isMinimal))
-    }
-
-    private func groups(of view: ItemView, isMinimal: Bool) -> MultiStatus.Groups {
-        let dead = DeadProperties(of: view.item)
-        let deadByName = Dictionary(dead.all.map { ($0.fullName, $0) }) { first, _ in first }
-        var found: [DAVProperty] = []
-        var missing: [DAVProperty] = []
-        func add(_ names: [XMLName]) {
-            found.reserveCapacity(found.count + names.count)
-            for name in names {
-                if let property = LiveProperty.named(name)?.of(view) {
-                    found.append(property)
-                } else if let property = deadByName[name] {
-                    found.append(DAVProperty(dead: property))
-                } else if !isMinimal {
-                    missing.append(DAVProperty(name))
-                }
-            }
-        }
-        switch self {
-        case .named(let names): add(names)
-        case .all(let others):
-            found.reserveCapacity(LiveProperty.inAllprop.count)
-            for live in LiveProperty.inAllprop {
-                if let property = live.of(view) { found.append(property) }
-            }
-            found += dead.all.map { DAVProperty(dead: $0) }
-            add(
-                others.filter {
-                    LiveProperty.named($0)?.isInAllprop != true && deadByName[$0] == nil
-                })
-        case .names:
-            found = LiveProperty.all.compactMap { $0.of(view) }.map { DAVProperty($0.name) }
-            found += dead.all.map { DAVProperty($0.fullName) }
-        }
-        return [(.ok, found), (.notFound, missing)]
-    }
 }

@@ -1,14 +1,33 @@
+import Catalog
 import Formats
+import HTTPSyntax
 import Primitives
 
 /// A property in a multi-status response.
 @Memberwise package struct DAVProperty {
     package enum Value {
         case text(String)
+        case date(Timestamp)
+        case etag(FileStamp)
         /// Child elements, written by the closure.
         case elements((inout XMLWriter) -> Void)
         /// A dead property, as the client sent it.
         case dead(XMLElement)
+
+        func write(_ tags: XMLWriter.Tags, to xml: inout XMLWriter) {
+            xml.element(tags) { xml in
+                switch self {
+                case .text(let text): xml.text(text)
+                case .date(let time): xml.plain { HTTPDate.append(time, to: &$0) }
+                case .etag(let stamp):
+                    xml.literal("&quot;")
+                    xml.plain(stamp.appendETag)
+                    xml.literal("&quot;")
+                case .elements(let content): content(&xml)
+                case .dead(let element): xml.contents(of: element)
+                }
+            }
+        }
 
         /// Returns the value of `resourcetype`.
         static func resourceType(isFolder: Bool) -> Value {
@@ -28,23 +47,20 @@ import Primitives
         DAVProperty(.dav("resourcetype"), value: .resourceType(isFolder: isFolder))
     }
 
+    static func tags(of name: XMLName) -> XMLWriter.Tags {
+        // The iOS app finds this property only by this prefix.
+        MultiStatus.makeWriter(hasDeclaration: false)
+            .tags(of: name, declaring: name == .sharePermissions ? "x1" : "x")
+    }
+
     func write(to xml: inout XMLWriter) {
-        switch self.value {
-        case .text(let text) where self.name == .sharePermissions:
-            // The iOS app finds this property only by this prefix.
-            xml.element(
-                "x1:share-permissions",
-                attributes: #"xmlns:x1="http://open-collaboration-services.org/ns""#
-            ) { $0.text(text) }
-        case .text(let text): xml.element(self.name) { $0.text(text) }
-        case .elements(let content): xml.element(self.name, content)
-        case .dead(let element):
+        if case .dead(let element) = self.value {
             // Some clients recognize these namespaces only by their customary prefixes.
             let needsPrefix = [XMLName.ownCloudSpace, XMLName.nextcloudSpace]
                 .contains(where: self.name.space.hasSameBytes)
             guard needsPrefix, element.attributes.isEmpty else { return xml.element(element) }
-            xml.element(self.name) { $0.contents(of: element) }
         }
+        self.value.write(Self.tags(of: self.name), to: &xml)
     }
 }
 

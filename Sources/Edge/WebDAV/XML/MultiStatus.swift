@@ -16,7 +16,7 @@ package struct MultiStatus {
     /// Other tasks run after so many items, whose dead properties may be slow to parse.
     fileprivate static let itemsPerStep = 64
 
-    private var pending: ArraySlice<(inout XMLWriter) -> Void> = []
+    private var pending: ArraySlice<(rest: Range<Int>, write: (Int, inout XMLWriter) -> Void)> = []
 
     package init() {}
 
@@ -31,44 +31,72 @@ package struct MultiStatus {
     package mutating func add(
         _ href: @autoclosure @escaping () -> String, _ groups: @autoclosure @escaping () -> Groups
     ) {
-        self.pending.append { Self.write(href(), groups(), to: &$0) }
+        self.add(count: 1) { _, xml in
+            var response = ResponseWriter(&xml) { $0.text(href()) }
+            for group in groups() {
+                for property in group.properties {
+                    response.beginProperty(group.status, &xml)
+                    property.write(to: &xml)
+                }
+            }
+            response.end(&xml)
+        }
+    }
+
+    /// Adds items. `write` gets the index of each when it is sent.
+    mutating func add(count: Int, _ write: @escaping (Int, inout XMLWriter) -> Void) {
+        if count > 0 { self.pending.append((0..<count, write)) }
     }
 
     /// Adds a remark about the whole response (RFC 4918 §14.25). No item may follow it.
     package mutating func end(withDescription text: String) {
-        self.pending.append { $0.element("d:responsedescription", text) }
+        self.add(count: 1) { $1.element("d:responsedescription", text) }
     }
 
     /// Removes the first item and writes it. Returns `false` if there is none.
     fileprivate mutating func writeNext(to xml: inout XMLWriter) -> Bool {
-        guard let write = self.pending.popFirst() else { return false }
+        guard let (rest, write) = self.pending.first else { return false }
+        write(rest.lowerBound, &xml)
+        self.pending[self.pending.startIndex].rest = rest.dropFirst()
+        if rest.count == 1 { self.pending.removeFirst() }
         // An `ArraySlice` keeps its removed elements alive.
         if self.pending.isEmpty { self.pending = [] }
-        write(&xml)
         return true
     }
+}
 
-    /// Returns a status line. Every item of a listing has one or both of the literal ones.
-    private static func line(of status: Status) -> String {
-        if status == .ok { return "HTTP/1.1 200 OK" }
-        return status == .notFound ? "HTTP/1.1 404 Not Found" : "HTTP/1.1 \(status)"
+/// Writes one `response` element, and groups its consecutive properties by their status.
+struct ResponseWriter {
+    /// The status of the open `propstat`, if there is one.
+    private var status: Status?
+
+    init(_ xml: inout XMLWriter, href: (inout XMLWriter) -> Void) {
+        xml.literal("<d:response><d:href>")
+        href(&xml)
+        xml.literal("</d:href>")
     }
 
-    private static func write(_ href: String, _ groups: Groups, to xml: inout XMLWriter) {
-        let isEmpty = groups.allSatisfy { $0.properties.isEmpty }
-        xml.element("d:response") { xml in
-            xml.element("d:href", href)
-            // Without any properties, an empty group still says that the item exists.
-            for group in groups.prefix(isEmpty ? 1 : .max)
-            where isEmpty || !group.properties.isEmpty {
-                xml.element("d:propstat") { xml in
-                    xml.element("d:prop") { xml in
-                        for property in group.properties { property.write(to: &xml) }
-                    }
-                    xml.element("d:status", Self.line(of: group.status))
-                }
-            }
-        }
+    /// Call it before writing each property.
+    mutating func beginProperty(_ status: Status, _ xml: inout XMLWriter) {
+        guard status != self.status else { return }
+        self.endGroup(&xml)
+        xml.literal("<d:propstat><d:prop>")
+        self.status = status
+    }
+
+    mutating func end(_ xml: inout XMLWriter) {
+        // Without any properties, an empty group still says that the item exists.
+        if self.status == nil { self.beginProperty(.ok, &xml) }
+        self.endGroup(&xml)
+        xml.literal("</d:response>")
+    }
+
+    private func endGroup(_ xml: inout XMLWriter) {
+        guard let status = self.status else { return }
+        xml.literal("</d:prop><d:status>HTTP/1.1 ")
+        // Formatting would be slow for the two that every item of a listing has.
+        xml.text(status == .ok ? "200 OK" : status == .notFound ? "404 Not Found" : "\(status)")
+        xml.literal("</d:status></d:propstat>")
     }
 }
 

@@ -140,13 +140,20 @@ public struct VersionID: RawRepresentable, Hashable, Comparable, WireMessage,
     /// `rawValue` in hexadecimal. The standard library takes 2 µs to format a `UInt128`, which
     /// would be a tenth of the time of a listing.
     public var description: String {
+        var text: [UInt8] = []
+        text.reserveCapacity(32)
+        self.append(to: &text)
+        return String(repairing: text)
+    }
+
+    /// Appends `description`.
+    public func append(to text: inout [UInt8]) {
         let value = self.rawValue
         let count = max(1, (UInt128.bitWidth - value.leadingZeroBitCount + 3) / 4)
-        let text = (1...count).map { (place: Int) -> UInt8 in
-            let digit = UInt8(truncatingIfNeeded: value >> (4 * (count - place))) & 15
-            return digit + (digit < 10 ? UInt8(ascii: "0") : UInt8(ascii: "a") - 10)
+        for place in (0..<count).reversed() {
+            let digit = UInt8(truncatingIfNeeded: value >> (4 * place)) & 15
+            text.append(digit + (digit < 10 ? UInt8(ascii: "0") : UInt8(ascii: "a") - 10))
         }
-        return String(repairing: text)
     }
 }
 
