@@ -21,6 +21,7 @@ struct Listing {
 
     let drive: BucketName
     let folder: ItemPath
+    /// Percent-encoded, so that it needs no escaping in XML.
     let href: String
     let wanted: PropertySelection
     let hasChildren: Bool
@@ -292,15 +293,12 @@ struct Listing {
     private func describe(children page: Page, _ plan: PropertyPlan, _ response: inout MultiStatus)
     {
         let ifLocked = self.appLocks.isEmpty ? plan : self.plan(isLocked: true)
-        // The client may have spelled the folder's path with characters that XML escapes.
-        let isPlain = self.href.escapedForXML.hasSameBytes(as: self.href)
         response.add(count: page.children.count) { index, xml in
             let child = page.children[index]
             let view = self.view(
                 of: child, in: page.located, as: page.role(child), locks: page.locks(child)
             ) { self.path(of: child, named: child.name) }
             (view.appLock == nil ? plan : ifLocked).write(view, to: &xml) { xml in
-                guard isPlain else { return xml.text(self.path(of: child, named: child.name)) }
                 xml.plain { self.appendPath(of: child, named: child.name, to: &$0) }
             }
         }
