@@ -40,6 +40,14 @@ def content(number, size):
     return [number.to_bytes(STAMP_BYTES), memoryview(POOL)[offset:offset + size - STAMP_BYTES]]
 
 
+@functools.cache
+def text_pool():
+    """Returns 2 MB of invented words, which are as frequent as those of a language (Zipf's law)."""
+    rng = random.Random(1)
+    words = ["".join(rng.choices("eeettaaooiinnsshrdlcumwfgypbvk", k=rng.randint(2, 10))) for _ in range(30_000)]
+    return " ".join(rng.choices(words, [1 / rank for rank in range(1, len(words) + 1)], k=300_000)).encode()
+
+
 def offset_of(number):
     return number * 2_654_435_761 % (len(POOL) - LARGE_BYTES)
 
@@ -71,6 +79,20 @@ class Operation:
         return ((self.name, self.task(serial)) for serial in itertools.islice(self.serials, self.max_count))
 
 
+class FirstDownloads:
+    """Downloads each file that an earlier operation has uploaded, so that none is in the server's own cache."""
+
+    # A warm-up would use up the files.
+    writes, max_clients = True, 1_000
+
+    def __init__(self, name, files):
+        self.name, self.files = name, files
+
+    def tasks(self):
+        while self.files.unread:
+            yield self.name, self.files.get(*self.files.unread.popleft())
+
+
 class Mix:
     """Operations in a shuffled order, each as often as its weight says."""
 
@@ -95,6 +117,8 @@ class Files:
         self.users, self.folders = users, folders
         # Above the stored files' numbers and those of earlier runs, so that no upload is a duplicate.
         self.new_numbers = itertools.count(time.time_ns())
+        # The arguments of `get` for the latest large uploads.
+        self.unread = collections.deque(maxlen=10_000)
 
     def store(self, traffic):
         """Creates the files that are read later."""
@@ -116,13 +140,25 @@ class Files:
                             "Content-Type: application/octet-stream\r\n")
 
     def upload(self, size, serial):
-        return self.put(self.owner(serial), "uploads", next(self.new_numbers), size)
+        file = self.owner(serial), "uploads", next(self.new_numbers), size
+        yield from self.put(*file)
+        if size == LARGE_BYTES:
+            self.unread.append(file)
+
+    def upload_text(self, serial):
+        (session, base), number, pool = self.users[self.owner(serial)], next(self.new_numbers), text_pool()
+        offset = number * 2_654_435_761 % (len(pool) - SMALL_BYTES)
+        return session.send("PUT", f"{base}/uploads/note-{number}.txt", [pool[offset:offset + SMALL_BYTES]],
+                            "Content-Type: text/plain\r\n")
 
     def download(self, size, folders, serial):
         lap, folder = divmod(serial, min(folders, self.folders))
         number = folder * FILES_PER_FOLDER + (FILES_PER_FOLDER - 1 if size == LARGE_BYTES else lap % (FILES_PER_FOLDER - 1))
-        session, base = self.users[self.owner(folder)]
-        body = yield from session.send("GET", f"{base}/folder-{folder}/file-{number}.bin")
+        return self.get(self.owner(folder), f"folder-{folder}", number, size)
+
+    def get(self, user, folder, number, size):
+        session, base = self.users[user]
+        body = yield from session.send("GET", f"{base}/{folder}/file-{number}.bin")
         # `startswith` copies nothing, and is far faster than comparing two views.
         expect(len(body) == size and int.from_bytes(body[:STAMP_BYTES]) == number
                and POOL.startswith(body[STAMP_BYTES:], offset_of(number)), f"file {number} has the wrong content")
@@ -134,6 +170,7 @@ class Files:
 
     def operations(self):
         """Returns the operations in the order in which they are measured."""
+        text_pool()  # So that no measurement includes it.
         partial = functools.partial
         reads = [
             Operation("download 9 KB, spread", partial(self.download, SMALL_BYTES, self.folders)),
@@ -149,7 +186,8 @@ class Files:
             Operation("download 9 KB, recent", partial(self.download, SMALL_BYTES, RECENT_FOLDERS)),
             Operation("download 1 MB, recent", partial(self.download, LARGE_BYTES, RECENT_FOLDERS)),
             Operation("list 600 files", lambda _: self.list(0, "many", LISTED_FILES)),
-            small, large, *filter(None, [share]),
+            small, large, FirstDownloads("download 1 MB, for the first time", self),
+            Operation("upload 9 KB of text", self.upload_text, writes=True), *filter(None, [share]),
             Mix("mix", *zip([20, 10, 10, 10], reads, strict=True), (6, small), (3, large), (1, share or small)),
             Mix("mix of 1 MB", (5, reads[1]), (1, large))]
 
