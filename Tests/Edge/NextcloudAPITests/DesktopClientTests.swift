@@ -25,6 +25,22 @@ import Testing
         }
     }
 
+    @Test func `a file has the checksums that its uploader compares, or else a SHA-256`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            let text = Array("text".utf8)
+            let both = "\(sha1(text)) MD5:\(Hex.encode(MD5.hash(text)))"
+            let cases = [
+                ("mirall/3.16.7", both), ("rclone/v1.60.1", both),
+                ("Mozilla/5.0 (Android) Nextcloud-android/3.30.0", both),
+                ("WebDAVFS/3.0.0", "SHA256:\(Hex.encode(SHA256.hash(text)))"),
+            ]
+            for (index, (agent, sums)) in cases.enumerated() {
+                try await dora.with(agent: agent).expect(201, "PUT \(index)", "text")
+                expectEqual(try await dora.property("oc:checksums", of: "\(index)"), sums, agent)
+            }
+        }
+    }
+
     @Test func `a PUT replaces a file only with its ETag or with the same content`() throws {
         try DAVClient.run(.nextcloud) { dora, _ in
             let (client, checksum) = (dora.desktop, ["OC-Checksum": sha1("hi".utf8)])

@@ -54,7 +54,7 @@ extension APIClient {
             let before = metrics.map { ben.total($0) }
             let stored = try await ben.putAll(Array(files[40...]))
             let costs: [Int] = zip(metrics, before).map { ben.total($0) - $1 }
-            expectEqual(Array(costs[..<3]), [5, 1, 2 * 400_000])
+            expectEqual(Array(costs[..<3]), [5, 1, 400_000])
             // A store may begin a sync before the call's other chunks are queued.
             expectTrue(costs[3] <= 10)
 
@@ -70,6 +70,40 @@ extension APIClient {
                 expectTrue(rest.starts(with: file.bytes), file.path)
                 rest = rest.dropFirst(file.bytes.count)
             }
+        }
+    }
+
+    @Test func `an owner's upload takes no query, or one for a large file in WebDAV`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            try await ben.awaitIndex()
+            await (try ben.testbed.node(0)).maintenance?.stop()
+            let cases = [
+                ("content/ben/a", 1_000_000, 0), ("/dav/ben/b", 100_000, 0),
+                ("/dav/ben/c", 1_000_000, 1),
+            ]
+            for (path, size, queries) in cases {
+                // The first request fills the edge's caches.
+                try await ben.expect(201, "PUT \(path)0", body: [1])
+                let before = [Self.queries, Self.hashed].map { ben.total($0) }
+                try await ben.expect(201, "PUT \(path)", body: bytes(size))
+                let costs = zip([Self.queries, Self.hashed], before).map { ben.total($0) - $1 }
+                expectEqual(costs, [queries, size], path)
+            }
+        }
+    }
+
+    @Test func `a node sends itself no call for a query`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            try await ben.expect(201, "PUT content/ben/a", body: [1])
+            let metrics = [Self.queries, "holdfast_peer_calls_total"]
+            let before = metrics.map { ben.total($0) }
+            for _ in 0..<50 {
+                try await ben.get("content/ben/a")
+                try await ben.get("files?path=ben&children=10")
+            }
+            let costs = zip(metrics, before).map { ben.total($0) - $1 }
+            // Background work makes a few calls meanwhile.
+            expectTrue(costs[0] >= 100 && costs[1] < 25, "\(costs)")
         }
     }
 
@@ -90,12 +124,13 @@ extension APIClient {
             let want = ["x-holdfast-want-sha256": "true"]
             let declare = ["x-amz-checksum-sha256": Base64.encode(SHA256.hash(content))]
             // A file of one part gets its fingerprint at once. That hash continues the digest of
-            // the first block, so only the bytes behind that block are hashed a third time.
-            let (once, inDrive) = (content.count, 2 * content.count + 300_000)
+            // the first block, so only the bytes behind that block are hashed again.
+            let (once, inDrive) = (content.count, content.count + 300_000)
             let cases: [(path: String, headers: [String: String], hashed: Int, hasSum: Bool)] = [
                 ("/pail/a", [:], once, false), ("/pail/b", want, 2 * once, true),
-                ("/pail/c", declare, 2 * once, true), ("/ada/d", [:], inDrive, true),
+                ("/pail/c", declare, 2 * once, true), ("/ada/d", [:], once + inDrive, true),
                 ("/dav/ada/e", [:], inDrive, false), ("content/ada/f", [:], inDrive, false),
+                ("/dav/ada/g", ["User-Agent": "rclone/v1.60.1"], once + inDrive, false),
             ]
             for (path, headers, hashed, hasSum) in cases {
                 let before = ada.total(Self.hashed)
@@ -105,9 +140,14 @@ extension APIClient {
                 let sum: String? = put.headers.text("x-holdfast-sha256")
                 expectEqual(sum, hasSum ? content.sha256 : nil, path)
             }
-            // Every object still has its MD5, and every file its content hash.
-            for path in ["/pail/a", "/ada/d", "/ada/e", "/ada/f"] {
+            for path in ["/pail/a", "/ada/d", "/ada/g"] {
                 expectEqual(try await ada.get(path).requiredHeader("etag"), "\"\(content.md5)\"")
+            }
+            // The others can be taken neither for an MD5 nor for a multipart upload.
+            for path in ["/ada/e", "/ada/f"] {
+                let first = try await ada.request("HEAD \(path)?partNumber=1")
+                expectEqual(first.requiredHeader("etag"), "\"\(content.sha256.prefix(32))-0\"")
+                expectEqual(first.requiredHeader("content-length"), "\(content.count)")
             }
             for name in ["d", "e", "f"] {
                 try await ada.get("files?path=ada/\(name)")
@@ -117,7 +157,7 @@ extension APIClient {
     }
 
     @Test(arguments: [[8 << 20, 5 << 20], [5 << 20, 5 << 20, 3 << 20], [100]])
-    func `parts are hashed once per algorithm, wherever their blocks end`(sizes: [Int]) throws {
+    func `parts are hashed once, wherever their blocks end`(sizes: [Int]) throws {
         try APIClient.run(nodeCount: 1) { _, ben in
             let content = [UInt8].large(sizes.reduce(0, +))
             var rest = content[...]
@@ -128,11 +168,11 @@ extension APIClient {
             let before = ben.total(Self.hashed)
             try await ben.putMultipart("ben/a", parts)
                 .has(["content_hash": .text(content.contentHash)])
-            expectEqual(ben.total(Self.hashed) - before, 2 * content.count)
+            expectEqual(ben.total(Self.hashed) - before, content.count)
         }
     }
 
-    @Test func `a part that arrives in ranges is hashed once per algorithm`() throws {
+    @Test func `a part that arrives in ranges is hashed once`() throws {
         try APIClient.run(nodeCount: 1) { _, ben in
             let content = bytes(100_000)
             let upload = try await Upload(ben, content, ["path": "ben/a"])
@@ -143,7 +183,7 @@ extension APIClient {
                     "PUT uploads/\(upload.id)/chunks/1?offset=\(range.lowerBound)"
                         + "&length=\(range.count)", body: Array(content[range]))
             }
-            expectEqual(ben.total(Self.hashed) - before, 2 * content.count)
+            expectEqual(ben.total(Self.hashed) - before, content.count)
             try await ben.get("files?path=ben/a").has(["content_hash": .text(content.contentHash)])
         }
     }
