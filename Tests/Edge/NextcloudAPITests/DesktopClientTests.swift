@@ -1,4 +1,6 @@
+import Cryptography
 import Formats
+import Primitives
 import SimulatedAPI
 import TestSupport
 import Testing

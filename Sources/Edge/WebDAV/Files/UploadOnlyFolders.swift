@@ -31,7 +31,7 @@ enum UploadOnlyFolders {
             let view = ItemView(
                 sent.item, id: request.syncID(of: sent.item, in: drive), owner: sent.owner,
                 role: sent.role, mount: nil)
-            wanted.describe(
+            PropertyPlan(wanted).describe(
                 view, at: path.base + DAVPath.escaped([name.description]), in: &response)
         } else {
             self.describe(share, at: path.base + "/", wanted, in: &response)
