@@ -609,7 +609,8 @@ let package = Package(
                 "APIDocuments", "APISchema", "Catalog", "ClusterClient", "Cryptography", "Delta",
                 "DriveAccess", "FileClient", "FilesAPI", "Formats", "HTTPSyntax", "IORuntime",
                 "MetaNode", "Node", "ObjectAccess", "OrderedStorage", "Primitives", "Signing",
-                "SimulatedAPI", "SimulatedRuntime", "Simulation", "Telemetry", "TestSupport",
+                "SimulatedAPI", "SimulatedRuntime", "Simulation", "StoreNode", "Telemetry",
+                "TestSupport",
             ], path: "Tests/Edge/FilesAPITests"),
         .testTarget(
             name: "GatewayTests",

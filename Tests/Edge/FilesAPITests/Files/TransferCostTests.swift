@@ -6,6 +6,7 @@ import Primitives
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
+import StoreNode
 import Telemetry
 import TestSupport
 import Testing
