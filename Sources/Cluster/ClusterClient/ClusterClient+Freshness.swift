@@ -119,8 +119,8 @@ package typealias LocalAnswer = (answer: CatalogAnswer, applied: LogIndex)
 
 /// Direct access to the replicas in this process.
 ///
-/// Reading the rows is faster than a loopback call, so this is an edge's only shortcut to the
-/// local meta role. It reveals nothing that a query would not.
+/// A call to this node would be encoded, passed to Raft's loop and decoded, and so would its answer.
+/// This is an edge's only shortcut to the local meta role, and allows nothing that a call would not.
 package protocol LocalReplicas: Sendable {
     /// How often a replica has been fenced. Its earlier answers may have been wrong.
     var fenceCount: UInt64 { get }
@@ -131,6 +131,16 @@ package protocol LocalReplicas: Sendable {
     func answer(
         _ request: QueryRequest, by deadline: Instant
     ) async throws(CallError) -> LeaderResponse<QueryAnswer>
+
+    /// Does the same for a read index.
+    func answer(
+        _ request: ReadIndexRequest, by deadline: Instant
+    ) async throws(CallError) -> LeaderResponse<LogIndex>
+
+    /// Does the same for commands.
+    func answer(
+        _ request: ProposeRequest, by deadline: Instant
+    ) async throws(CallError) -> ProposeResponse
 
     /// Answers from memory. Never blocks.
     func answerFromMemory(_ query: AnyQuery, in group: GroupID) -> LocalAnswer?

@@ -1,5 +1,6 @@
 import CachePolicy
 import Catalog
+import PeerTransport
 import Primitives
 import Wire
 
@@ -26,6 +27,12 @@ import Wire
     package let group: GroupID
     /// The replica that the caller follows. The leader has it apply that index at once.
     package private(set) var replica: NodeID?
+
+    package func answer(
+        from replicas: any LocalReplicas, by deadline: Instant
+    ) async throws(CallError) -> LeaderResponse<LogIndex>? {
+        try await replicas.answer(self, by: deadline)
+    }
 }
 
 extension NameHash {

@@ -13,9 +13,10 @@ package protocol LeaderCall: WireMessage, Equatable {
     /// Returns whether an answer can belong to this request. If not, it counts as malformed.
     func matches(_ answer: Answer) -> Bool
 
-    /// Answers the call from this node's own replica, without encoding it. By default it returns
-    /// `nil`, and the call is sent as to any other node.
+    /// Answers the call from this node's own replica, without the transport.
     ///
+    /// - Returns: `nil` if the call must be sent as to any other node, which is the default. A call
+    ///   that may exceed a limit is sent too, so that it gets the same error everywhere.
     /// - Throws: `CallError` as such a call would.
     func answer(
         from replicas: any LocalReplicas, by deadline: Instant
@@ -27,6 +28,9 @@ package protocol LeaderCall: WireMessage, Equatable {
 
 extension LeaderCall {
     package typealias Response = LeaderResponse<Answer>
+
+    /// Content of this size fits into a call, with its other fields and its tenant.
+    static var maxLocalBytes: Int { PeerLimits.headLimitBytes - (8 << 10) }
 
     package func matches(_ answer: Answer) -> Bool { true }
 

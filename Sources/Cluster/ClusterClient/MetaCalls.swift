@@ -91,6 +91,16 @@ package enum MetaCallRefusal {
     package private(set) var deadline: Timestamp?
 
     package func matches(_ answer: Answer) -> Bool { !answer.results.isEmpty }
+
+    package func answer(
+        from replicas: any LocalReplicas, by deadline: Instant
+    ) async throws(CallError) -> ProposeResponse? {
+        let sizeBytes = self.commands.reduce(0) { $0 + $1.count }
+        guard self.commands.count <= Self.maxCommands, sizeBytes <= Self.maxLocalBytes else {
+            return nil
+        }
+        return try await replicas.answer(self, by: deadline)
+    }
 }
 
 /// The reason why a group rejected a request. It had no effect and can be retried.
@@ -198,7 +208,12 @@ package enum Freshness: UInt8, WireMessage {
     package func answer(
         from replicas: any LocalReplicas, by deadline: Instant
     ) async throws(CallError) -> LeaderResponse<QueryAnswer>? {
-        try await replicas.answer(self, by: deadline)
+        // Only decoders check limits, and a query may have a client's values.
+        let bytes = self.query.encoded
+        guard bytes.count <= Self.maxLocalBytes, (try? AnyQuery(decoding: bytes)) != nil else {
+            return nil
+        }
+        return try await replicas.answer(self, by: deadline)
     }
 
     package static func sizeBytes(of answer: QueryAnswer) -> Int { answer.answer.sizeBytes }

@@ -96,7 +96,9 @@ package actor MetaNode {
         case envelope(RaftEnvelope, from: NodeID, at: Instant)
         case propose([Evaluator.Proposal])
         case evaluated(GroupID, Evaluator.Outcome)
-        case read(GroupID, ReadWaiter)
+        case read(
+            GroupID, requestID: UInt64, follower: NodeID?,
+            UnsafeContinuation<Result<LogIndex, GroupRefusal>, Never>)
         case giveUp(GroupID, requestID: UInt64)
         case written([(group: GroupID, token: WriteToken, messages: [Outgoing])])
         case applied(GroupID, AppliedRun)
@@ -163,7 +165,7 @@ package actor MetaNode {
             environment: environment, loop: loop, stores: stores, peers: peers, secrets: secrets,
             end: end, cluster: cluster, groupTable: groupTable, logger: logger,
             queries: QueryLanes(searchIndexBytes: settings.searchIndexBytes), plugin: plugin,
-            setAside: setAside, relay: RelayCalls(registry))
+            setAside: setAside, relay: RelayCalls(registry), deadlines: WaitDeadlines(on: loop))
         let node = MetaNode(opened, settings, services, registry)
         opened.reportDamage(to: node.counters, logger)
         await node.countRecovering()
@@ -283,15 +285,16 @@ package actor MetaNode {
                 driver.evaluator.received(proposal)
             }
         case .evaluated(let group, let outcome): self.groups[group]?.evaluator.evaluated(outcome)
-        case .read(let group, let waiter):
+        case .read(let group, let requestID, let follower, let answer):
             guard let driver = self.groups[group] else {
-                return waiter.answer.resume(returning: .failure(.noSuchGroup))
+                return answer.resume(returning: .failure(.noSuchGroup))
             }
             guard !driver.isHalted, !driver.isFenced else {
-                return waiter.answer.resume(returning: .failure(.notLeader(hint: nil)))
+                return answer.resume(returning: .failure(.notLeader(hint: nil)))
             }
-            driver.waiters.asked(waiter)
-            self.step(group, .readIndex(requestID: waiter.requestID, follower: waiter.follower))
+            driver.waiters.asked(
+                ReadWaiter(requestID: requestID, isAppliedFirst: follower == nil, answer: answer))
+            self.step(group, .readIndex(requestID: requestID, follower: follower))
         case .giveUp(let group, let requestID):
             self.groups[group]?.evaluator.giveUp(requestID)
             self.groups[group]?.waiters.giveUp(requestID)
@@ -346,7 +349,7 @@ package actor MetaNode {
     private static func refuse(_ work: Work) {
         switch work {
         case .propose(let proposals): Evaluator.refuse(proposals, .notLeader(hint: nil))
-        case .read(_, let waiter): waiter.answer.resume(returning: .failure(.notLeader(hint: nil)))
+        case .read(_, _, _, let answer): answer.resume(returning: .failure(.notLeader(hint: nil)))
         case .tick, .envelope, .giveUp, .written, .applied, .loaded, .flushed, .lost, .gone,
             .evaluated, .input, .standForElection:
             break
@@ -365,6 +368,7 @@ package actor MetaNode {
     /// the end of the turn, in the same order.
     private func perform(_ effects: Effects, _ driver: GroupDriver) {
         let group = driver.group
+        driver.state.soleVoter.publish(driver, on: self.node)
         // Proof of a damaged log cancels the turn's other effects.
         for error in effects.errors {
             guard case .diverged(let position, let peer, _, _) = error else {

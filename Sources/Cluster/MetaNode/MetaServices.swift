@@ -22,4 +22,5 @@ struct MetaServices: Sendable {
     let plugin: any MetaPlugin
     let setAside: SetAsideReplicas
     let relay: RelayCalls
+    let deadlines: WaitDeadlines
 }

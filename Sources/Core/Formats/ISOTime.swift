@@ -27,14 +27,26 @@ public enum ISOTime {
 
     /// Formats a time as `2026-11-20T09:00:00Z`.
     public static func textInSeconds(_ time: Timestamp) -> String {
-        var text = Self.seconds(CalendarTime(time))
-        text.append(UInt8(ascii: "Z"))
+        var text: [UInt8] = []
+        text.reserveCapacity(20)
+        Self.appendInSeconds(time, to: &text)
         return String(repairing: text)
+    }
+
+    /// Appends the result of `textInSeconds`.
+    public static func appendInSeconds(_ time: Timestamp, to text: inout [UInt8]) {
+        Self.appendSeconds(CalendarTime(time), to: &text)
+        text.append(UInt8(ascii: "Z"))
     }
 
     private static func seconds(_ at: CalendarTime) -> [UInt8] {
         var text: [UInt8] = []
         text.reserveCapacity(30)
+        Self.appendSeconds(at, to: &text)
+        return text
+    }
+
+    private static func appendSeconds(_ at: CalendarTime, to text: inout [UInt8]) {
         Self.write(at.year, 4, to: &text)
         func write(_ mark: Unicode.Scalar, _ number: Int) {
             text.append(UInt8(ascii: mark))
@@ -45,7 +57,6 @@ public enum ISOTime {
         write("T", at.hour)
         write(":", at.minute)
         write(":", at.second)
-        return text
     }
 
     /// Writes a zero-padded number of two to four digits, clamped to 0...9999.

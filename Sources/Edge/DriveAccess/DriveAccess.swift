@@ -200,6 +200,8 @@ package final class DriveAccess: Sendable {
         package var declared = DeclaredBody()
         /// Takes the place of `declared.wantsMD5`.
         package var recordsMD5 = false
+        /// Whether the client sends its body without waiting for `100 Continue`.
+        package var isUnderWay = false
         package var attributes = ObjectAttributes()
         package var details = FileDetails()
         var missingFolders = MissingFolders.refused
@@ -246,7 +248,8 @@ package final class DriveAccess: Sendable {
         let isOwn = bucket.bucket.owner == upload.subject.user.owner
         let size = upload.declared.sizeBytes
         let isInline = size.map { $0 <= self.objects.bodies.inlineBytes } ?? false
-        let isTrusted = isOwn && size ?? 0 < Self.largeFileBytes && upload.conflictPath == nil
+        let largeBytes: UInt64 = upload.isUnderWay ? 4 << 20 : 256 << 10
+        let isTrusted = isOwn && size ?? 0 < largeBytes && upload.conflictPath == nil
         // An old version doesn't count against the quota for files.
         if upload.imported == nil, !isTrusted, !isInline {
             try await self.preflight(for: &upload, deadline: deadline)
@@ -281,7 +284,8 @@ package final class DriveAccess: Sendable {
 
     /// Throws if the group would refuse the file, so that large bodies aren't sent and stored in
     /// vain. The group still decides at commit. Owners' small files skip this, since they arrive
-    /// faster than the check. So do all inline files, which reach no store before the commit.
+    /// faster than the check, and so do larger ones whose bytes already fill the sockets' buffers.
+    /// So do all inline files, which reach no store before the commit.
     func preflight(for upload: inout Upload, deadline: Instant) async throws {
         while let refusal = try await self.expectedRefusal(of: upload, deadline: deadline) {
             guard upload.divert(after: refusal) else { throw refusal }
@@ -319,8 +323,6 @@ package final class DriveAccess: Sendable {
         // The new content takes the old one's place, so a full drive can still overwrite a file.
         return min(free, .max - replacedBytes) + replacedBytes
     }
-
-    private static let largeFileBytes: UInt64 = 4 << 20
 
     private func store(
         _ source: any BodySource, _ upload: inout Upload, in bucket: OpenBucket,

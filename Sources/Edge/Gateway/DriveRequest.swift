@@ -1,5 +1,6 @@
 import Catalog
 import DriveAccess
+import HTTPSyntax
 import ObjectAccess
 import Primitives
 
@@ -43,6 +44,9 @@ extension DriveRequest {
     package func store(
         _ body: any BodySource, _ upload: DriveAccess.Upload
     ) async throws -> LocatedItem {
-        try await self.drives.store(body, upload, on: self.exchange.loop, deadline: self.deadline)
+        var upload = upload
+        upload.isUnderWay = !self.exchange.head.expectsContinue
+        return try await self.drives.store(
+            body, upload, on: self.exchange.loop, deadline: self.deadline)
     }
 }

@@ -4,15 +4,15 @@ import Synchronization
 
 /// One timer for the earliest deadline of many calls. A timer per call would cost more than the
 /// call itself.
-final class DeadlineTimer: Sendable {
+package final class DeadlineTimer: Sendable {
     private let loop: any EventLoop
     private let pending = Mutex<(deadline: Instant, task: SpawnedTask)?>(nil)
 
-    init(loop: any EventLoop) { self.loop = loop }
+    package init(loop: any EventLoop) { self.loop = loop }
 
     /// Ensures that `passed` is called at `deadline` or before. It must then arm the next deadline.
     /// The earliest deadline wins, so callers on different threads may arrive in any order.
-    func arm(_ deadline: Instant, passed: @escaping @Sendable () -> Void) {
+    package func arm(_ deadline: Instant, passed: @escaping @Sendable () -> Void) {
         let replaced = self.pending.withLock { pending -> SpawnedTask? in
             if let pending, pending.deadline <= deadline { return nil }
             let replaced = pending?.task

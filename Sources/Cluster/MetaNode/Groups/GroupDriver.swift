@@ -132,6 +132,7 @@ final class GroupDriver {
     func giveUpAll() {
         self.evaluator.refuseAll(.notLeader(hint: nil))
         self.waiters.giveUpAll()
+        self.state.soleVoter.withdraw()
         self.rows.pins = ReplicaPins()
         self.waitsForQuiet.take()?.resume(returning: false)
     }

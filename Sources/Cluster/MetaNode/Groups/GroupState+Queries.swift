@@ -9,7 +9,7 @@ extension GroupState {
 
     /// Answers a query without blocking. Returns `nil` if it scans rows or misses the cache.
     ///
-    /// It may run on Raft's loop, so it also returns `nil` if there is much to decode. A bucket's
+    /// It runs on an event loop, so it also returns `nil` if there is much to decode. A bucket's
     /// row with the most rules takes 8 ms.
     func answerFromCache(_ query: AnyQuery, costs: CostProbe? = nil) -> CatalogAnswer? {
         guard query.rules.mayAnswerFromMemory else { return nil }

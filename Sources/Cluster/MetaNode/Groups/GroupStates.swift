@@ -13,6 +13,7 @@ package struct GroupState: Sendable {
     let catalog: Catalog
     let feed: InvalidationFeed
     let watch = SlotWatch()
+    let soleVoter = SoleVoter()
 
     /// - Parameter invalidationsKept: The capacity of the invalidation feed, in names.
     init(

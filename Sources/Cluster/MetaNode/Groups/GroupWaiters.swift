@@ -1,7 +1,6 @@
 import Catalog
 import ClusterClient
 import Consensus
-import IORuntime
 import Primitives
 
 /// The callers that wait for one group's proposals and reads.
@@ -68,7 +67,7 @@ struct GroupWaiters {
     mutating func take(_ answer: ReadIndexResult, applied: LogIndex) {
         guard let waiter = self.reading.removeValue(forKey: answer.requestID) else { return }
         switch answer.outcome {
-        case .ready(let index) where waiter.follower != nil:
+        case .ready(let index) where !waiter.isAppliedFirst:
             waiter.answer.resume(returning: .success(index))
         case .ready(let index) where index <= applied:
             waiter.answer.resume(returning: .success(applied))
@@ -107,14 +106,6 @@ struct GroupWaiters {
         for index in self.inLog.keys.sorted() { self.inLog[index]?.batch.giveUp(requestID) }
     }
 
-    /// Cancels the reads whose deadlines have passed.
-    mutating func expireReads(at now: Instant) {
-        let late = (Array(self.reading.values) + self.awaitingApply.map(\.waiter)).filter {
-            $0.deadline.map { $0 <= now } ?? false
-        }
-        for requestID in late.map(\.requestID).sorted() { self.giveUp(requestID) }
-    }
-
     /// Cancels all waits: proposals get an unknown outcome, and reads time out.
     mutating func giveUpAll() {
         self.endProposals()
@@ -151,12 +142,10 @@ struct ProposedBatch {
     }
 }
 
-struct ReadWaiter: Sendable {
+struct ReadWaiter {
     let requestID: UInt64
-    /// The replica for which the caller will wait. Without one, this replica must have applied the
-    /// read index.
-    let follower: NodeID?
-    let deadline: Instant?
+    /// Whether to wait until this replica has applied the read index.
+    let isAppliedFirst: Bool
     let answer: UnsafeContinuation<Result<LogIndex, GroupRefusal>, Never>
 }
 

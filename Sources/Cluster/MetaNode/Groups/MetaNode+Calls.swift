@@ -52,7 +52,8 @@ extension MetaNode {
             case MetaCallKind.follow:
                 let answer = await self.answer(try FollowRequest(decoding: request.head))
                 return .response(PeerResponse(fitting: answer.encoded))
-            case MetaCallKind.readIndex: return try await request.serve(self.commitIndex)
+            case MetaCallKind.readIndex:
+                return try await request.serve { try await self.commitIndex($0) }
             case MetaCallKind.signIn:
                 return try await request.serve {
                     try await self.secrets.signIns.answer($0, on: self)
@@ -169,8 +170,12 @@ extension MetaNode {
     }
 
     /// Like `propose`, for serving a call. Throws a `GroupRefusal` or a `CallFailure`.
-    nonisolated func commit(_ proposal: ProposeRequest) async throws -> AppliedCommands {
-        guard let response = await self.propose(proposal) else { throw Self.outcomeUnknown }
+    nonisolated func commit(
+        _ proposal: ProposeRequest, by deadline: Instant? = nil
+    ) async throws -> AppliedCommands {
+        let requests = [(proposal, TenantContext.current.tenant)]
+        guard let response = await self.propose(requests, in: proposal.group, by: deadline)[0]
+        else { throw Self.outcomeUnknown }
         return try response.get()
     }
 
@@ -182,22 +187,37 @@ extension MetaNode {
     }
 
     private nonisolated func propose(
-        _ requests: [(call: ProposeRequest, tenant: Tenant)], in group: GroupID
+        _ requests: [(call: ProposeRequest, tenant: Tenant)], in group: GroupID,
+        by deadline: Instant? = nil
     ) async -> [ProposeResponse?] {
-        let (requestID, now) = (self.makeRequestID(), self.environment.now)
-        return await withTaskCancellationHandler {
-            await withUnsafeContinuation { caller in
-                let replies = ProposalReply.make(count: requests.count, to: caller)
-                let proposals = zip(requests, replies).map { request, reply in
+        let now = self.environment.now
+        return await self.wait(in: group, by: deadline) { requestID, caller in
+            let replies = ProposalReply.make(count: requests.count, to: caller)
+            return .propose(
+                zip(requests, replies).map { request, reply in
                     let isUrgent = request.call.commands.allSatisfy {
                         CommandTable.urgentTags.contains(CatalogCommand.peek($0).tag)
                     }
                     return Evaluator.Proposal(
                         request: request.call, requestID: requestID, tenant: request.tenant,
                         arrival: now, isUrgent: isUrgent, reply: reply)
-                }
-                self.post(.propose(proposals))
-                // If the task was already cancelled, `onCancel` ran before the proposal was posted.
+                })
+        }
+    }
+
+    /// Posts work for a group, and waits for its answer. Cancellation and the deadline make the
+    /// group give it up, which answers it too.
+    nonisolated func wait<Answer: Sendable>(
+        in group: GroupID, by deadline: Instant?,
+        for work: (_ requestID: UInt64, UnsafeContinuation<Answer, Never>) -> Work
+    ) async -> Answer {
+        let (requestID, deadlines) = (self.makeRequestID(), self.services.deadlines)
+        defer { if deadline != nil { deadlines.remove(requestID) } }
+        return await withTaskCancellationHandler {
+            await withUnsafeContinuation { caller in
+                self.post(work(requestID, caller))
+                if let deadline { deadlines.add(requestID, in: group, until: deadline, on: self) }
+                // If the task was already cancelled, `onCancel` ran before the work was posted.
                 if Task.isCancelled { self.post(.giveUp(group, requestID: requestID)) }
             }
         } onCancel: {
@@ -215,111 +235,7 @@ extension MetaNode {
         return await self.propose(request)?.outcome(of: C.self)
     }
 
-    // MARK: Queries
-
-    /// Queries the local replica. Returns `nil` if it cannot answer or finds nothing.
-    package nonisolated func query<Q: Query>(
-        _ query: Q, of group: GroupID, _ freshness: Freshness
-    ) async -> Q.Answer? {
-        do { return try await self.read(query, of: group, freshness) } catch { return nil }
-    }
-
-    /// Queries the local replica, and returns `nil` if it finds nothing. Throws as `query` does.
-    package nonisolated func read<Q: Query>(
-        _ query: Q, of group: GroupID, _ freshness: Freshness = .linearizable
-    ) async throws -> Q.Answer? {
-        let request = QueryRequest(group: group, freshness: freshness, query: AnyQuery(query))
-        let result = try await self.query(request).answer.result(of: Q.self)
-        guard let result else { throw GroupRefusal.slotNotOwned }
-        return result.found
-    }
-
-    private nonisolated func answer(
-        _ request: QueryRequest, askedBy caller: Caller
-    ) async throws -> QueryAnswer {
-        guard CallTable.allows(query: request.query.rules, from: caller) else {
-            throw CallFailure(.forbidden(to: caller))
-        }
-        self.note(request, askedBy: caller.node)
-        let found = try await self.query(request)
-        var answer = found.answer.withoutSecrets
-        if request.query.query is BucketQuery,
-            answer.found(by: BucketQuery.self)?.hasManyRules == true
-        {
-            // This may be Raft's loop. A decoded answer holds bytes, which the reply only copies.
-            answer = try await self.environment.blocking(.compute) { [answer] in
-                Result { try CatalogAnswer(decoding: answer.encoded) }
-            }.get()
-        }
-        return QueryAnswer(answer, applied: found.applied, cost: found.cost)
-    }
-
-    private nonisolated func note(_ request: QueryRequest, askedBy node: NodeID) {
-        guard request.query.rules.tag == DeletionsQuery.rules.tag,
-            let list = request.query.query as? DeletionsQuery, list.node == node
-        else { return }
-        self.activity.storeAsked(node, isDiskFull: list.isDiskFull, at: self.environment.now)
-        self.activity.note(node, wantsHoldings: list.wantsHoldings, of: request.group)
-    }
-
-    /// Answers a query without removing the wrapped secrets from the answer.
-    ///
-    /// - Parameter deadline: When to give up with `.timedOut`. A call from another node needs none,
-    ///   since its caller doesn't depend on the answer to stop waiting.
-    /// - Throws: `GroupRefusal` or `StoreError`.
-    nonisolated func query(
-        _ request: QueryRequest, by deadline: Instant? = nil
-    ) async throws -> QueryAnswer {
-        guard let state = self.states[request.group] else { throw GroupRefusal.noSuchGroup }
-        guard !self.isFenced(request.group) else { throw GroupRefusal.notLeader(hint: nil) }
-        self.counters.queries.add()
-        var applied = LogIndex.zero
-        switch request.freshness {
-        case .linearizable:
-            applied = try await self.readIndex(of: request.group, by: deadline).get()
-        case .local: break
-        case .leaderLocal: try await self.requireLeading(request.group)
-        }
-        if let answer = state.answerFromCache(request.query, costs: self.costs) {
-            self.counters.queriesFromCache.add()
-            return QueryAnswer(answer, applied: applied)
-        }
-        guard let deadline else {
-            return try await self.answer(
-                request.query, from: state, reached: applied, on: self.loop)
-        }
-        // A read of a hung disk can't be interrupted, so it needs a task that can be left behind.
-        let clients = self.environment.loopRoles.clients
-        let loop = clients.first { $0.isIsolatingCurrentContext() == true } ?? self.loop
-        let result = OneShot<Result<QueryAnswer, any Error>>()
-        let read = loop.spawn(for: TenantContext(TenantContext.current.tenant), isShared: true) {
-            [applied] in
-            do {
-                let found = try await self.answer(
-                    request.query, from: state, reached: applied, on: loop)
-                result.send(.success(found))
-            } catch { result.send(.failure(error)) }
-        }
-        if let outcome = await result.receive(on: loop, by: deadline) { return try outcome.get() }
-        read.cancel()
-        throw GroupRefusal.timedOut
-    }
-
-    /// Queries a state, and retries on its replacement if it was closed meanwhile. The replacement
-    /// must have reached the read index, which a re-added replica may not have.
-    private nonisolated func answer(
-        _ query: AnyQuery, from state: GroupState, reached: LogIndex, on loop: any EventLoop
-    ) async throws -> QueryAnswer {
-        do {
-            return try await self.services.queries.answer(
-                query, from: state, applied: reached, on: self, waitingOn: loop)
-        } catch let error as StoreError {
-            guard let current = self.states[state.group], current.generation > state.generation,
-                current.feed.through ?? .zero >= reached
-            else { throw error }
-            return try await self.answer(query, from: current, reached: reached, on: loop)
-        }
-    }
+    // MARK: Stores
 
     private func work(_ call: StoreWorkCall, for store: NodeID) async throws -> StoreWork {
         try self.requireLeading(call.group)
@@ -343,31 +259,9 @@ extension MetaNode {
         }
     }
 
-    private func requireLeading(_ group: GroupID) throws(GroupRefusal) {
+    func requireLeading(_ group: GroupID) throws(GroupRefusal) {
         guard let driver = self.groups[group] else { throw .noSuchGroup }
         guard driver.replica.role == .leader else { throw .notLeader(hint: driver.replica.leader) }
-    }
-
-    /// Waits until this replica has applied every write acknowledged before the call, and returns
-    /// the applied index. Fails unless it is the leader.
-    ///
-    /// - Parameter follower: The replica for which the caller will wait instead. The read index is
-    ///   then returned as soon as it is confirmed.
-    nonisolated func readIndex(
-        of group: GroupID, for follower: NodeID? = nil, by deadline: Instant? = nil
-    ) async -> Result<LogIndex, GroupRefusal> {
-        let requestID = self.makeRequestID()
-        self.counters.readIndexes.add()
-        return await withTaskCancellationHandler {
-            await withUnsafeContinuation { answer in
-                let waiter = ReadWaiter(
-                    requestID: requestID, follower: follower, deadline: deadline, answer: answer)
-                self.post(.read(group, waiter))
-                if Task.isCancelled { self.post(.giveUp(group, requestID: requestID)) }
-            }
-        } onCancel: {
-            self.post(.giveUp(group, requestID: requestID))
-        }
     }
 
     // MARK: Edges that cache answers
@@ -390,76 +284,4 @@ extension MetaNode {
 
     /// Returns whether this node has a replica of the group, voting or not.
     package nonisolated func hasReplica(of group: GroupID) -> Bool { self.states[group] != nil }
-
-    /// Returns the commit index without waiting for it to be applied here. The edge waits for the
-    /// replica that it follows.
-    private nonisolated func commitIndex(_ request: ReadIndexRequest) async throws -> LogIndex {
-        try await self.readIndex(of: request.group, for: request.replica ?? self.node).get()
-    }
-}
-
-extension MetaNode: LocalReplicas {
-    package nonisolated var fenceCount: UInt64 { self.counters.fences.value }
-
-    package nonisolated func answer(
-        _ request: QueryRequest, by deadline: Instant
-    ) async throws(CallError) -> LeaderResponse<QueryAnswer> {
-        self.note(request, askedBy: self.node)
-        do {
-            let found = try await self.query(request, by: deadline)
-            return .answer(
-                QueryAnswer(found.answer.withoutSecrets, applied: found.applied, cost: found.cost))
-        } catch let refusal as GroupRefusal {
-            if Task.isCancelled { throw .cancelled(mayHaveRun: true) }
-            if self.environment.now >= deadline { throw .deadlineExceeded(mayHaveRun: true) }
-            return .refused(refusal)
-        } catch {
-            throw .refused(
-                code: MetaCallRefusal.state, message: "cannot read the group's state: \(error)")
-        }
-    }
-
-    package nonisolated func answerFromMemory(
-        _ query: AnyQuery, in group: GroupID
-    ) -> LocalAnswer? {
-        // Read the index first, so that it is a lower bound for the answer.
-        guard !self.isFenced(group),
-            let state = self.states[group], let through = state.feed.through,
-            let answer = state.answerFromCache(query, costs: self.costs)
-        else { return nil }
-        self.counters.queries.add()
-        self.counters.queriesFromCache.add()
-        return (answer.withoutSecrets, through)
-    }
-
-    package nonisolated func answerFromDisk(
-        _ query: AnyQuery, in group: GroupID, on loop: any EventLoop
-    ) async -> LocalAnswer? {
-        guard !self.isFenced(group), let state = self.states[group],
-            let through = state.feed.through
-        else { return nil }
-        self.counters.queries.add()
-        do {
-            let found = try await self.answer(query, from: state, reached: through, on: loop)
-            // The state may have been found to be wrong during the read.
-            guard !self.isFenced(group), self.states[group]?.generation == state.generation
-            else { return nil }
-            return (found.answer.withoutSecrets, through)
-        } catch {
-            return nil
-        }
-    }
-
-    /// How long evaluating or applying entries may take before its group counts as stalled.
-    private static let stallTimeout: Duration = .seconds(4)
-
-    package func stalledGroup() -> GroupID? {
-        let limit = self.environment.now - Self.stallTimeout
-        return self.groupOrder.first { group in
-            let driver = self.groups[group]
-            return [driver?.applyingSince, driver?.evaluator.runningSince].contains {
-                $0.map { $0 <= limit } ?? false
-            }
-        }
-    }
 }

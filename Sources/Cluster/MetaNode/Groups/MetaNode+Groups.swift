@@ -93,6 +93,7 @@ extension MetaNode {
     func halt(_ group: GroupID) async -> GroupDriver? {
         guard !self.isStopped, let driver = self.groups[group], !driver.isHalted else { return nil }
         driver.isHalted = true
+        driver.state.soleVoter.withdraw()
         if !driver.isQuiet {
             let isQuiet = await withUnsafeContinuation { waiter in
                 guard !driver.isQuiet, !self.isStopped else {

@@ -36,7 +36,6 @@ extension MetaNode {
             self.flushIfDue(group, at: now)
             guard let driver = self.groups[group] else { continue }
             driver.rows.pins.expire(at: now)
-            driver.waiters.expireReads(at: now)
             self.comparison.verifyIfDue(driver, on: self)
         }
         self.reclaimIfDue(at: now)

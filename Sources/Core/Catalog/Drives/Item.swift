@@ -136,8 +136,8 @@ import Wire
     /// Who saved the file's content, or who last changed the folder.
     public var author: UserName { self.file?.details.author ?? self.updatedBy }
 
-    public var isFolder: Bool { self.sums != nil }
-    public var isPresent: Bool { self.state == .present }
+    public var isFolder: Bool { if case .folder = self.content { true } else { false } }
+    public var isPresent: Bool { if case .present = self.state { true } else { false } }
 
     /// When the item got its current folder, name and state.
     var placed: Timestamp {

@@ -54,7 +54,8 @@ package enum FileMethods {
             throw DAVProblem(
                 .notImplemented, "The client is too old to upload large files. Update it")
         }
-        guard let small = SmallUpload(request.head), small.isInline || path.mount == nil else {
+        guard let small = SmallUpload(request.head), small.mayStore(at: path, for: request.user)
+        else {
             return try await request.discardingRefusedBody {
                 try await self.put(ExchangeBody(request.exchange), at: path, request)
             }

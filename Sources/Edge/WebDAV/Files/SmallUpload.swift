@@ -24,6 +24,8 @@ struct SmallUpload {
             !head.headers.contains("oc-conflictbaseetag"), var rest = Conditions(head.headers)
         else { return nil }
         self.isInline = size <= CatalogLimits.inlineBytes
+        // A client that asks first wants to be spared the body of a refused request.
+        guard self.isInline || !head.expectsContinue else { return nil }
         let quirks = ClientQuirks(head)
         self.conditions.isCaseSensitive = !quirks.isCaseInsensitive
         // See `ClientQuirks.isDesktopSync`.
@@ -43,6 +45,13 @@ struct SmallUpload {
         for condition in lists[0].conditions {
             guard self.expect(condition) else { return nil }
         }
+    }
+
+    /// Returns whether the body may be stored before anything is known about its target.
+    func mayStore(at path: DAVPath, for user: UserName) -> Bool {
+        guard !self.isInline else { return true }
+        guard path.mount == nil, case .item(let drive, _) = path.place else { return false }
+        return drive == user.drive
     }
 
     /// Adds a condition. Returns `false` if `PutFile` can't check it.

@@ -134,7 +134,7 @@ struct LiveProperty: Sendable {
             $0.displayName ?? ($0.isTop ? $0.id.drive.text : $0.item.name.description)
         },
         .text(.dav("getcontentlength"), isInAllprop: true) {
-            $0.item.isFolder ? nil : "\($0.item.bytes)"
+            $0.item.isFolder ? nil : String($0.item.bytes)
         },
         .text(.dav("getcontenttype"), isInAllprop: true) { $0.item.mediaType },
         LiveProperty(.dav("getetag"), isInAllprop: true) {
@@ -146,12 +146,12 @@ struct LiveProperty: Sendable {
         },
         LiveProperty(.dav("lastmodified")) { $0.item.isFolder ? nil : .date($0.item.modified) },
         LiveProperty(Self.windowsModified) { $0.item.isFolder ? nil : .date($0.item.modified) },
-        .text(.dav("creationdate"), isInAllprop: true) { ISOTime.textInSeconds($0.item.created) },
-        LiveProperty(.dav("supportedlock"), isInAllprop: true) { _ in
-            .elements { $0.raw(Self.supportedLocks) }
+        LiveProperty(.dav("creationdate"), isInAllprop: true) { .isoDate($0.item.created) },
+        LiveProperty(.dav("supportedlock"), isInAllprop: true) { _ in .markup(Self.supportedLocks)
         },
         LiveProperty(.dav("lockdiscovery"), isInAllprop: true) { view in
-            .elements { [locks = view.locks] xml in
+            guard !view.locks.isEmpty else { return .text("") }
+            return .elements { [locks = view.locks] xml in
                 for lock in locks { lock.write(to: &xml) }
             }
         },

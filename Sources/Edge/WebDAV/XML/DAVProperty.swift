@@ -8,6 +8,9 @@ import Primitives
     package enum Value {
         case text(String)
         case date(Timestamp)
+        case isoDate(Timestamp)
+        /// Well-formed child elements.
+        case markup(String)
         case etag(FileStamp)
         /// Child elements, written by the closure.
         case elements((inout XMLWriter) -> Void)
@@ -19,6 +22,8 @@ import Primitives
                 switch self {
                 case .text(let text): xml.text(text)
                 case .date(let time): xml.plain { HTTPDate.append(time, to: &$0) }
+                case .isoDate(let time): xml.plain { ISOTime.appendInSeconds(time, to: &$0) }
+                case .markup(let markup): xml.raw(markup)
                 case .etag(let stamp):
                     xml.literal("&quot;")
                     xml.plain(stamp.appendETag)
@@ -31,7 +36,7 @@ import Primitives
 
         /// Returns the value of `resourcetype`.
         static func resourceType(isFolder: Bool) -> Value {
-            isFolder ? .elements { $0.element("d:collection") } : .text("")
+            isFolder ? .markup("<d:collection/>") : .text("")
         }
     }
 

@@ -57,10 +57,10 @@ import Wire
         let group = try CatalogGroup.withBucket()
         var view = group.view
         view.maxBucketBytes = 4 << 10
-        try expectEqual(view.bucket(photos)?.hasManyRules, false)
+        try expectEqual(view.bucket(photos)?.crossOrigin.count, 0)
         let origins = (0..<1_000).map { "\($0)" }
         try group.send(Self.set([CrossOriginRule(origins: origins, methods: ["GET"])]))
-        try expectEqual(group.view.bucket(photos)?.hasManyRules, true)
+        try expectEqual(group.view.bucket(photos)?.crossOrigin.count, 1)
         view = group.view
         view.maxBucketBytes = 4 << 10
         #expect(throws: StoreError.aborted) { try view.bucket(photos) }

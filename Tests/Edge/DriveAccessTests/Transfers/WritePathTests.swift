@@ -409,11 +409,13 @@ import Testing
             let inbox = try await ben.expect(201, "POST folders", ["path": "ben/in"]).string("id")
             let link = try await ben.link(inbox, ["role": "uploader"]).string("path")
             let (long, chunked) = ("Content-Length: \(64 << 20)", "Transfer-Encoding: chunked")
+            let waiting = ["Content-Length: \(256 << 10)", "Expect: 100-continue"]
             let chunk = Array("100000\r\n".utf8) + Self.content
             let form = Array(Form.body(files: [("a", Self.content)]).dropLast(100))
             let table: [(APIClient, String, [String], [UInt8])] = [
                 (ben, "PUT content/ben/a", [long], []),
-                (ben, "PUT content/ben/a", ["Content-Length: \(256 << 10)"], []),
+                (ben, "PUT content/ben/a", ["Content-Length: \(4 << 20)"], []),
+                (ben, "PUT content/ben/a", waiting, []), (ben, "PUT /dav/ben/a", waiting, []),
                 (ben, "PUT /ben/a", [long, "Expect: 100-continue"], []),
                 (ben, "PUT content/ben/a", [chunked], chunk),
                 (ben, "PUT /dav/ben/a", [chunked], chunk),

@@ -77,9 +77,10 @@ struct PageBudget {
         at rows: RowRange<Key, Value>, after: [UInt8]?, isVerbatim: Bool = false,
         _ read: (ScannedRow<Key, Value>) throws(StoreError) -> Element?
     ) throws(StoreError) -> Page<Element, KeySuffix> {
-        try self.page(of: self.view.scan(rows.after(suffix: after)), isVerbatim: isVerbatim) {
-            (row) throws(StoreError) in
-            (try read(row), KeySuffix(Array(row.key.bytes[rows.prefix.count...])))
+        let cursor = self.view.scan(rows.after(suffix: after))
+        let page = try self.page(of: cursor, isVerbatim: isVerbatim) { (row) throws(StoreError) in
+            (try read(row), row.key.bytes)
         }
+        return Page(page.items, next: page.next.map { KeySuffix(Array($0[rows.prefix.count...])) })
     }
 }

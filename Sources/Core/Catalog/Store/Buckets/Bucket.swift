@@ -47,15 +47,6 @@ import Wire
 
     public var withoutCrossOrigin: Bucket { self.with(\.crossOrigin, []) }
 
-    /// Whether encoding or decoding its rules would delay an event loop.
-    public var hasManyRules: Bool {
-        let texts = self.crossOrigin.map {
-            $0.origins.count + $0.methods.count + $0.requestHeaders.count + $0.exposedHeaders.count
-        }
-        let rules = (self.settings.lifecycle?.rules.count ?? 0) + self.settings.eventRules.count
-        return texts.reduce(rules, +) > 64
-    }
-
     /// Reads `versioning` from an encoded row, skipping the rules before it.
     static func versioning(inRow row: [UInt8]) throws(FormatError) -> Versioning {
         var reader = ByteReader(row[...])
