@@ -407,7 +407,8 @@ package actor MetaNode {
         }
         driver.membership.leadingSince = change.role == .leader ? self.environment.now : nil
         driver.syncNotes = change.role == .leader ? SyncNoteTables(term: change.term) : nil
-        guard change.role == .leader else { return }
+        // A follower looks up only its applied position, so the other rows would waste memory.
+        guard change.role == .leader else { return driver.state.store.cache.removeAll() }
         self.counters.electionsWon.add()
         let isCurrent = !driver.replica.unappliedEntries.contains { $0.kind == .command }
         driver.logClock.becameLeader(isCurrent: isCurrent, at: self.environment.now)

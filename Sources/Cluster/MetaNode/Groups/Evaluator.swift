@@ -242,7 +242,7 @@ final class Evaluator {
                 let outcome = try await meta.environment.blocking(.metadata) {
                     () throws(StoreError) -> Outcome in
                     var overlay = overlay
-                    let reader = try overlay.reader(of: state.store, after: unapplied)
+                    let reader = try overlay.reader(of: state.cachedRows, after: unapplied)
                     let evaluation = try state.catalog.evaluate(
                         requests.map { $0.commands.map { CatalogCommand(reading: $0[...]) } },
                         at: position.index, clock: clock, history: history,

@@ -254,7 +254,7 @@ extension GroupState {
         for entry in entries {
             invariant(entry.index == run.through.next, "entries are applied without a gap")
             do throws(StoreError) {
-                let result = try self.catalog.apply(entry, reading: self.store)
+                let result = try self.catalog.apply(entry, reading: self.cachedRows)
                 try self.store.write(result.batch, .unlogged)
                 self.watch.note(result.batch)
                 if pinsViews, result.pinsView {

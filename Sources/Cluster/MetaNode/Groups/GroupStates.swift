@@ -10,6 +10,8 @@ package struct GroupState: Sendable {
     /// A number that increases whenever the group's state is replaced, as by a snapshot.
     package let generation: UInt64
     package let store: WatchedStore
+    /// The store as evaluating and applying read it. See `RowCache`.
+    let cachedRows: any OrderedReader
     let catalog: Catalog
     let feed: InvalidationFeed
     let watch = SlotWatch()
@@ -22,6 +24,7 @@ package struct GroupState: Sendable {
         self.group = group
         self.generation = generation
         self.store = WatchedStore(store)
+        self.cachedRows = self.store.cachedReader()
         self.catalog = Catalog(group: group)
     }
 

@@ -6,11 +6,18 @@ import Synchronization
 /// Any reader may be the only one that ever touches a block: a query, a duty, a backup. If each had
 /// to report that itself, one that didn't would fail for as long as its node led. So the store
 /// does, and `ReplicaComparison` looks at every tick.
+///
+/// Likewise no writer has to remember the `RowCache`, since all writes pass through it here.
 package final class WatchedStore: OrderedStore {
     package let base: any OrderedStore
+    let cache: RowCache
     private let hasMetCorruption = Atomic(false)
 
-    init(_ base: any OrderedStore) { self.base = base }
+    init(_ base: any OrderedStore) { (self.base, self.cache) = (base, RowCache(over: base)) }
+
+    /// Returns a reader of the live store whose lookups use the cache. The store's own reads and
+    /// its snapshots never do, so queries, witnesses and backups see what is really stored.
+    func cachedReader() -> any OrderedReader { WatchedReader(self.cache, self) }
 
     /// Returns whether a read has met corrupt data since the last call.
     func takeCorruption() -> Bool { self.hasMetCorruption.exchange(false, ordering: .relaxed) }
@@ -41,14 +48,14 @@ package final class WatchedStore: OrderedStore {
         WatchedCursor(self.base.scan(family, range), self)
     }
 
-    package func snapshot() -> any OrderedSnapshot { WatchedSnapshot(self.base.snapshot(), self) }
+    package func snapshot() -> any OrderedSnapshot { WatchedReader(self.base.snapshot(), self) }
 
     package func getIfCached(_ family: Family, _ key: [UInt8]) -> CachedLookup {
         self.base.getIfCached(family, key)
     }
 
     package func write(_ batch: WriteBatch, _ durability: WriteDurability) throws(StoreError) {
-        try self.base.write(batch, durability)
+        try self.cache.write(batch, durability)
     }
 
     package func checkpoint(into directory: String) throws(StoreError) {
@@ -61,11 +68,12 @@ package final class WatchedStore: OrderedStore {
     package func closeIfUnused() -> Bool { self.base.closeIfUnused() }
 }
 
-private final class WatchedSnapshot: OrderedSnapshot {
-    private let base: any OrderedSnapshot
+/// A watched view of the store. It is a snapshot only if its base is.
+private final class WatchedReader: OrderedSnapshot {
+    private let base: any OrderedReader
     private let store: WatchedStore
 
-    init(_ base: any OrderedSnapshot, _ store: WatchedStore) {
+    init(_ base: any OrderedReader, _ store: WatchedStore) {
         (self.base, self.store) = (base, store)
     }
 

@@ -1,0 +1,130 @@
+import Catalog
+import OrderedStorage
+import Primitives
+import Synchronization
+
+/// A write-through cache of the rows that evaluating and applying entries look up in a state.
+///
+/// **The problem.** Each entry looks up the rows that the previous one did: the clock, the command
+/// stream, the slot, and a drive with its folders. A command may also look for a name twice, once
+/// to resolve its path and once to check its write. Each lookup in RocksDB takes microseconds.
+///
+/// **Invariant.** Except during a `write`, a cached row is what the store has under its key, or is
+/// absent from both. So the cache knows nothing of commands, terms or slots. Rows that were rolled
+/// back or never committed don't reach it, and a snapshot brings a new store with a new cache.
+/// During a `write`, lookups of its keys may return either value, and the `LogOverlay` hides those.
+///
+/// **Example.** Evaluating entry 7 looks up Ada's drive, which is then cached. Applying 7 writes
+/// that row, here too, and so entry 8 finds it. The audit entry that 7 writes isn't cached, since
+/// nobody has looked it up.
+///
+/// Heads and manifests aren't cached, because the next entry is rarely about the same object.
+package final class RowCache: OrderedReader {
+    /// Enough for a few hundred drives. A full cache starts over, which costs each busy row one
+    /// lookup in some hundred entries, and saves keeping track of their use.
+    package static let maxBytes = 512 << 10
+    private static let maxValueBytes = 16 << 10
+    /// What a row takes besides its bytes: two allocations, and its part of the table.
+    private static let overheadBytes = 192
+
+    private struct Row {
+        let key: [UInt8]
+        /// `nil` if the store has no such row.
+        let value: [UInt8]?
+
+        var sizeBytes: Int { self.key.count + (self.value?.count ?? 0) + RowCache.overheadBytes }
+    }
+
+    private struct State {
+        /// The rows by a hash of their keys, since Swift hashes an array byte by byte. Two keys
+        /// with the same hash displace each other.
+        var rows: [UInt64: Row] = [:]
+        var sizeBytes = 0
+        /// The number of writes that have ended.
+        var writeCount: UInt64 = 0
+
+        func row(_ key: [UInt8], _ hash: UInt64) -> Row? {
+            self.rows[hash].flatMap { $0.key == key ? $0 : nil }
+        }
+
+        mutating func set(_ row: Row, _ hash: UInt64) {
+            self.sizeBytes -= self.rows.removeValue(forKey: hash)?.sizeBytes ?? 0
+            guard (row.value?.count ?? 0) <= RowCache.maxValueBytes else { return }
+            if self.sizeBytes + row.sizeBytes > RowCache.maxBytes { self.removeAll() }
+            self.rows[hash] = row
+            self.sizeBytes += row.sizeBytes
+        }
+
+        mutating func follow(_ change: WriteBatch.Change) {
+            guard RowCache.covers(change.family) else { return }
+            let row: Row
+            switch change {
+            case .put(_, let key, let value): row = Row(key: key, value: value)
+            case .delete(_, let key): row = Row(key: key, value: nil)
+            // Only rare commands delete ranges, such as those that move slots.
+            case .deleteRange: return self.removeAll()
+            }
+            let hash = RowCache.hash(of: row.key)
+            if self.row(row.key, hash) != nil { self.set(row, hash) }
+        }
+
+        mutating func removeAll() { (self.rows, self.sizeBytes) = ([:], 0) }
+    }
+
+    private let store: any OrderedStore
+    private let state = Mutex(State())
+
+    /// - Parameter store: A store that is written only through this cache from now on.
+    package init(over store: any OrderedStore) { self.store = store }
+
+    package var sizeBytes: Int { self.state.withLock { $0.sizeBytes } }
+
+    package func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
+        guard Self.covers(family) else { return try self.store.get(family, key) }
+        let hash = Self.hash(of: key)
+        let (known, writeCount) = self.state.withLock { ($0.row(key, hash), $0.writeCount) }
+        if let known { return known.value }
+        let value = try self.store.get(family, key)
+        self.state.withLock { state in
+            // A write that has ended meanwhile may have replaced the value, and found no row here
+            // to update. One that ends later will find this row.
+            if state.writeCount == writeCount { state.set(Row(key: key, value: value), hash) }
+        }
+        return value
+    }
+
+    package func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
+        self.store.scan(family, range)
+    }
+
+    /// Writes to the store, and then updates the cached rows. Only one write may run at a time.
+    package func write(_ batch: WriteBatch, _ durability: WriteDurability) throws(StoreError) {
+        do throws(StoreError) { try self.store.write(batch, durability) } catch {
+            // The store may or may not have the batch.
+            self.removeAll()
+            throw error
+        }
+        self.state.withLock { state in
+            state.writeCount += 1
+            for change in batch.changes { state.follow(change) }
+        }
+    }
+
+    /// Frees the memory. Lookups that are in progress add nothing afterwards.
+    func removeAll() {
+        self.state.withLock { state in
+            state.writeCount += 1
+            state.removeAll()
+        }
+    }
+
+    private static func covers(_ family: Family) -> Bool {
+        family.index == CatalogFamilies.rows.index
+    }
+
+    private static func hash(of key: [UInt8]) -> UInt64 {
+        var hash = RunningHash(from: 0)
+        hash.absorb(key)
+        return hash.value
+    }
+}
