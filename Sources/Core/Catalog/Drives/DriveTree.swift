@@ -87,7 +87,7 @@ public final class DriveTree {
     var spaceCounter: SpaceCounter { SpaceCounter(tree: self) }
     var locks: DriveLocks { DriveLocks(tree: self) }
     /// The subject of the running command, if it has one.
-    var subject: Subject? { (self.entry.command as? any SubjectCommand)?.subject }
+    var subject: Subject? { self.entry.commandSubject }
 
     // MARK: Permissions
 
@@ -281,6 +281,7 @@ public final class DriveTree {
     {
         var difference = difference
         var marked: [Item] = []
+        marked.reserveCapacity(folders.count)
         for before in folders.reversed() {
             guard var sums = before.sums else {
                 brokenInvariant("an ancestor must be a folder")
@@ -297,7 +298,8 @@ public final class DriveTree {
             marked.append(folder)
             (difference.heightBefore, difference.height) = (height, folder.height)
         }
-        return marked.reversed()
+        marked.reverse()
+        return marked
     }
 
     /// Changes an item, apart from its location and size, and audits that `aspect` has changed.

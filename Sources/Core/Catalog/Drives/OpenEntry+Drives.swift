@@ -6,6 +6,17 @@ extension OpenEntry {
     var globalIndex: GlobalIndex { GlobalIndex(entry: self) }
     var auditQueue: AuditQueue { AuditQueue(entry: self) }
 
+    /// The subject of the running command, if it has one.
+    var commandSubject: Subject? {
+        guard let command = self.command else { return nil }
+        let cache = self.cache(CachedSubject.self)
+        if cache.commandIndex != self.commandIndex {
+            cache.commandIndex = self.commandIndex
+            cache.subject = (command as? any SubjectCommand)?.subject
+        }
+        return cache.subject
+    }
+
     /// Returns a drive's tree, or `nil` if the drive doesn't exist.
     ///
     /// - Throws: `StoreError.aborted` if the command's client has been fenced.
@@ -25,9 +36,16 @@ extension OpenEntry {
     /// those changes.
     func finishTrees(unless command: any Command) throws(StoreError) {
         let cache = self.cache(CachedTrees.self)
-        guard !cache.trees.isEmpty, !(command is any ItemCommand) else { return }
+        guard !cache.trees.isEmpty, !(type(of: command) is any ItemCommand.Type) else { return }
         try cache.settle()
     }
+}
+
+/// The subject of one of the entry's commands. The checks of each written item ask for it several
+/// times, and each cast to `SubjectCommand` would copy the whole command.
+private final class CachedSubject: EntryCache {
+    var commandIndex: Int?
+    var subject: Subject?
 }
 
 /// The drive trees being changed. Their rows are written after the last of a run of drive commands.

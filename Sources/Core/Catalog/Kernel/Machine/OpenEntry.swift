@@ -244,11 +244,12 @@ public final class OpenEntry {
     /// - Throws: `StoreError.aborted` if a row that belongs to no single command is invalid.
     func finish() throws(StoreError) -> Evaluation {
         try self.flush()
-        var batch = self.base.written?.pending ?? WriteBatch()
-        batch.append(self.overlay.pending)
+        var earlier = self.base.written?.pending
+        earlier?.append(self.overlay.pending)
+        let batch = earlier ?? self.overlay.pending
         let entry = RowEntry(time: self.now, batch: batch, invalidations: self.output.invalidations)
         return Evaluation(
-            entry: entry, payload: entry.encoded, results: self.output.results,
+            entry: entry, payload: entry.payload, results: self.output.results,
             rowCounts: self.output.rowCounts, duplicateCommands: self.output.duplicateCommands)
     }
 

@@ -47,6 +47,14 @@ extension RowEntry: WireMessage {
         case deleteRange = 0x20
     }
 
+    /// The encoded entry. Unlike `encoded`, this allocates once, unless invalidations are long.
+    var payload: [UInt8] {
+        let framingBytes = 17 + 10 * self.batch.changes.count + 48 * self.invalidations.count
+        var writer = ByteWriter(capacity: self.batch.sizeBytes + framingBytes)
+        self.encode(into: &writer)
+        return writer.bytes
+    }
+
     public func encode(into writer: inout ByteWriter) {
         writer.write(Self.formatVersion)
         writer.write(self.time)
