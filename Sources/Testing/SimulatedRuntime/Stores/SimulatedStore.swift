@@ -21,6 +21,8 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
     /// Set after an I/O error. The disk's state is then unknown, so all later writes fail.
     private var isBroken = false
     private var isInspected = false
+    /// The number of lookups and scanned rows so far, without those of checkers.
+    package private(set) var rowsRead = 0
 
     init(
         _ files: SimulatedFileSystem, _ directory: String, _ medium: StoreMedium,
@@ -97,6 +99,7 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
         guard self.files.isAlive, !self.isClosed, self.options.families.contains(family),
             !self.files.drawUncachedLookup(), self.medium.corruptPairs[key] == nil
         else { return .unknown }
+        self.rowsRead += 1
         let value = self.medium.current[self.positions[family.index]].map[key]
         return value.map { .found($0) } ?? .absent
     }
@@ -173,8 +176,9 @@ extension SimulatedStore {
         if disk.draw(.flippedRead, in: self.directory) { throw .corrupt("block checksum mismatch") }
     }
 
-    /// Returns a value that was read, unless its block is corrupt.
+    /// Counts and returns a value that was read, unless its block is corrupt.
     func verified(_ key: [UInt8], _ value: [UInt8]?) throws(StoreError) -> [UInt8]? {
+        if !self.isInspected { self.rowsRead += 1 }
         let disk = self.files.disk
         guard let corrupt = self.medium.corruptPairs[key], corrupt == value, disk.isInBlockingWork,
             !self.isInspected
