@@ -411,7 +411,7 @@ package actor MetaNode {
         }
         driver.membership.leadingSince = change.role == .leader ? self.environment.now : nil
         driver.syncNotes = change.role == .leader ? SyncNoteTables(term: change.term) : nil
-        // A follower looks up only its applied position, so the other rows would waste memory.
+        // A follower looks up few rows, so the leader's would waste memory.
         guard change.role == .leader else { return driver.state.store.cache.removeAll() }
         self.counters.electionsWon.add()
         let isCurrent = !driver.replica.unappliedEntries.contains { $0.kind == .command }

@@ -15,8 +15,8 @@ package final class WatchedStore: OrderedStore {
 
     init(_ base: any OrderedStore) { (self.base, self.cache) = (base, RowCache(over: base)) }
 
-    /// Returns a reader of the live store whose lookups use the cache. The store's own reads and
-    /// its snapshots never do, so queries, witnesses and backups see what is really stored.
+    /// Returns a reader of the live store whose lookups use the cache. So does `getIfCached`. The
+    /// store's other reads and its snapshots don't, so witnesses and backups see what is stored.
     func cachedReader() -> any OrderedReader { WatchedReader(self.cache, self) }
 
     /// Returns whether a read has met corrupt data since the last call.
@@ -51,7 +51,7 @@ package final class WatchedStore: OrderedStore {
     package func snapshot() -> any OrderedSnapshot { WatchedReader(self.base.snapshot(), self) }
 
     package func getIfCached(_ family: Family, _ key: [UInt8]) -> CachedLookup {
-        self.base.getIfCached(family, key)
+        self.cache.getIfCached(family, key)
     }
 
     package func write(_ batch: WriteBatch, _ durability: WriteDurability) throws(StoreError) {

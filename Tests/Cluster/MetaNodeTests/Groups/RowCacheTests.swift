@@ -16,6 +16,8 @@ struct RowCacheTests {
             var lookups = 0
             /// Runs once, when the next lookup has read its value.
             var afterLookup: (@Sendable () -> Void)?
+            /// Runs when a write has taken effect, but before it returns.
+            var duringWrite: (@Sendable () -> Void)?
             /// Whether writes fail although they take effect.
             var failsWrites = false
         }
@@ -35,6 +37,7 @@ struct RowCacheTests {
 
         func write(_ batch: WriteBatch, _ durability: WriteDurability) throws(StoreError) {
             try self.base.write(batch, durability)
+            self.state.withLock { $0.duringWrite }?()
             if self.state.withLock({ $0.failsWrites }) { throw .device("the write failed") }
         }
 
@@ -42,7 +45,12 @@ struct RowCacheTests {
             self.base.scan(family, range)
         }
 
-        func getIfCached(_ family: Family, _ key: [UInt8]) -> CachedLookup { .unknown }
+        func getIfCached(_ family: Family, _ key: [UInt8]) -> CachedLookup {
+            do { return try self.get(family, key).map { .found($0) } ?? .absent } catch {
+                return .unknown
+            }
+        }
+
         func getDurable(_ family: Family, _ key: [UInt8]) -> [UInt8]? { nil }
         func snapshot() -> any OrderedSnapshot { self.base.snapshot() }
         func flush() {}
@@ -108,6 +116,24 @@ struct RowCacheTests {
         }
         expectEqual(try cache.get(Self.family, [1]), [1])
         expectEqual(try cache.get(Self.family, [1]), [2])
+    }
+
+    @Test func `a query that has seen one row of a write sees its others too`() throws {
+        let store = DisturbedStore()
+        let cache = RowCache(over: store)
+        try cache.write(Self.put(1, [1]), .unlogged)
+        for _ in 0..<2 { expectEqual(cache.getIfCached(Self.family, [1]), .found([1])) }
+        expectEqual(store.state.withLock { $0.lookups }, 1)
+        store.state.withLock {
+            $0.duringWrite = {
+                let rows = [2, 1].map { cache.getIfCached(Self.family, [$0]) }
+                expectEqual(rows, [.found([2]), .found([2])])
+            }
+        }
+        var batch = Self.put(1, [2])
+        batch.append(Self.put(2, [2]))
+        try cache.write(batch, .unlogged)
+        expectEqual(store.state.withLock { $0.lookups }, 3)
     }
 
     @Test func `the cache stays within its bound although its rows grow`() throws {

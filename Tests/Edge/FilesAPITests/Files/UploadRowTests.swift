@@ -1,4 +1,5 @@
 import Formats
+import HTTPSyntax
 import Node
 import OrderedStorage
 import SimulatedAPI
@@ -8,7 +9,7 @@ import StoreNode
 import TestSupport
 import Testing
 
-/// The rows that an upload costs in all stores of a node: the state, the log and the chunk index.
+/// The rows that a transfer costs in all stores of a node: the state, the log and the chunk index.
 @Suite(.short) struct UploadRowTests {
     /// Counts the rows of the stores that it has seen written.
     private final class StoreCounts: DiskObserver {
@@ -53,6 +54,26 @@ import Testing
             // Background work adds to the counts of some uploads.
             expectTrue((1...8).contains(read.min() ?? 0), "\(read)")
             expectTrue((1...25).contains(written.min() ?? 0), "\(written)")
+        }
+    }
+
+    @Test func `a repeated download reads no row, and sees a change at once`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let counts = StoreCounts()
+            ben.testbed.simulator.observers.append(counts)
+            for number in 0..<2 as Range<UInt64> {
+                let content = bytes(9_000, number)
+                let put = try await ben.request("PUT /dav/ben/a.bin", body: content)
+                expectTrue(put.status.isSuccess)
+                var read: [Int] = []
+                for _ in 0..<10 {
+                    let before = counts.read
+                    expectTrue(try await ben.get("/dav/ben/a.bin").body == content)
+                    read.append(counts.read - before)
+                }
+                // Background work adds to the counts of some downloads.
+                expectTrue(read.count { $0 == 0 } >= 3, "\(read)")
+            }
         }
     }
 }
