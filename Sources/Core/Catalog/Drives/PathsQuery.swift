@@ -23,8 +23,8 @@ import Wire
 /// Walks a drive in the byte order of paths, although folders store their children by folded name.
 ///
 /// For example, the children `a/`, `a.txt` and `B` are stored in that order, but S3 lists `B`,
-/// `a.txt`, `a/…`. No cursor gives that order, so each batch scans the whole folder and keeps the
-/// smallest paths that follow the previous batch.
+/// `a.txt`, `a/…`. No cursor gives that order, so each batch keeps the smallest paths that follow
+/// the previous one. A `SpellingScan` skips the rows that can't be among them.
 private struct PathListing {
     private let drive: DriveView
     private let list: ListObjects
@@ -35,6 +35,7 @@ private struct PathListing {
     private var lastCommonPrefix: [UInt8]?
 
     private static let slash = UInt8(ascii: "/")
+    private static let endBytes = [SpellingScan.endByte]
     /// The ETag of an empty S3 object: the MD5 of zero bytes.
     private static let emptyETag = ObjectETag("d41d8cd98f00b204e9800998ecf8427e")
 
@@ -62,7 +63,7 @@ private struct PathListing {
                 last = child.path
             }
             guard children.count == batchCount else { return true }
-            // Grow the batch: each one scans the whole folder, and may add nothing to the page.
+            // Grow the batch: each one may scan the whole folder, and may add nothing to the page.
             batchCount = min(8 * batchCount, CatalogLimits.itemPage)
         }
     }
@@ -128,24 +129,56 @@ private struct PathListing {
     private func children(
         of folder: Item, _ path: [UInt8], after last: [UInt8]?, maxCount: Int
     ) throws(StoreError) -> [Child] {
-        let cursor = self.drive.view.scan(Tables.children(of: folder.number, in: self.drive.name))
+        var scan = SpellingScan(
+            of: folder.number, in: self.drive,
+            from: Self.part(of: self.lowerBound(after: last), in: path) ?? [],
+            through: Self.part(of: self.list.prefix + Self.endBytes, in: path) ?? Self.endBytes)
         var children: [Child] = []
         func shorten() {
             children.sort { $0.path.lexicographicallyPrecedes($1.path) }
             children.removeLast(max(0, children.count - maxCount))
         }
-        while let item = try cursor.next()?.value() {
-            let path = path + item.name.utf8 + (item.isFolder ? [Self.slash] : [])
-            guard self.mayList(path, isFolder: item.isFolder),
-                last.map({ $0.lexicographicallyPrecedes(path) }) ?? true,
-                self.lastCommonPrefix.map({ !path.starts(with: $0) }) ?? true
-            else { continue }
-            children.append(Child(path: path, item: item))
+        var (readCount, nextNarrowing) = (0, 0)
+        while let item = try scan.next() {
+            readCount += 1
+            let childPath = path + item.name.utf8 + (item.isFolder ? [Self.slash] : [])
+            if self.mayList(childPath, isFolder: item.isFolder),
+                last.map({ $0.lexicographicallyPrecedes(childPath) }) ?? true,
+                self.lastCommonPrefix.map({ !childPath.starts(with: $0) }) ?? true
+            {
+                children.append(Child(path: childPath, item: item))
+            }
             // Sorting only when the list has doubled spreads its cost over many children.
             if children.count > 2 * maxCount { shorten() }
+            // Once the batch is full, only smaller paths than its last can get in. Narrowing the
+            // scan to them folds names, so it too waits until the work has doubled.
+            guard children.count >= maxCount, readCount >= nextNarrowing else { continue }
+            shorten()
+            scan.narrow(through: Array(children[maxCount - 1].path[path.count...]))
+            nextNarrowing = 2 * readCount
         }
         shorten()
         return children
+    }
+
+    /// Returns a path that no file which is still to be listed precedes.
+    private func lowerBound(after last: [UInt8]?) -> [UInt8] {
+        var bounds = [self.list.prefix, last ?? []]
+        if let lastCommonPrefix { bounds.append(lastCommonPrefix + Self.endBytes) }
+        switch self.list.start {
+        case .beginning: break
+        case .after(let key): bounds.append(key)
+        case .afterPrefix(let passed): bounds.append(passed + Self.endBytes)
+        }
+        return bounds.max { $0.lexicographicallyPrecedes($1) } ?? []
+    }
+
+    /// Returns the part of a bound that concerns a folder's children, or `nil` if it lies outside
+    /// the folder. For `a/b/c` in `a/`, that is `b/`.
+    private static func part(of bound: [UInt8], in folder: [UInt8]) -> [UInt8]? {
+        guard bound.starts(with: folder) else { return nil }
+        let rest = bound[folder.count...]
+        return Array(rest.firstIndex(of: Self.slash).map { rest[...$0] } ?? rest)
     }
 
     /// Returns whether the path itself sorts after the start. A folder is visited again if the
