@@ -10,6 +10,13 @@ struct SmallFiles {
     /// What an archive needs for the files that are read ahead, and for a page of its listing.
     static let archiveBytes = 4 << 20
 
+    /// The inline files among some consecutive sources, keyed by index. It lacks those that are in
+    /// the trash or withheld, which `read` looks up one by one.
+    struct Lookup {
+        var places: Range<Int> = 0..<0
+        var objects: [Int: FoundObject] = [:]
+    }
+
     private let drives: DriveAccess
     private let subject: LiveSubject
     /// That of the archive's folder. `ArchivePermission` adds the files that are being sent.
@@ -40,9 +47,30 @@ struct SmallFiles {
         return entries.enumerated().map { ($1, contents[$0]) }
     }
 
+    /// Looks up the inline files from `start` on, as many as one query returns.
+    ///
+    /// - Returns: A lookup whose places begin with `start`.
+    func lookUp(_ sources: [ZipDownload.Source], from start: Int) async throws -> Lookup {
+        var lookup = Lookup(places: start..<min(start + ContentsQuery.maxFiles, sources.count))
+        let wanted = lookup.places.compactMap { place -> (place: Int, file: ContentsQuery.File)? in
+            guard case .version(let path, let version) = sources[place] else { return nil }
+            return (place, ContentsQuery.File(path.start, version: version))
+        }
+        guard !wanted.isEmpty else { return lookup }
+        let deadline = self.drives.stepDeadline
+        let subject = try await self.subject.current(deadline: deadline)
+        let wait = VerdictWait(in: self.permission.drive, for: subject, self.drives, by: deadline)
+        let contents = try await wait.contents(of: wanted.map(\.file))
+        if contents.count < wanted.count { lookup.places = start..<wanted[contents.count].place }
+        for (file, content) in zip(wanted, contents) where content?.object.blockingVerdict == nil {
+            lookup.objects[file.place] = content?.object
+        }
+        return lookup
+    }
+
     /// Returns the content of the small files among `sources[places]`, keyed by index.
     func read(
-        _ sources: [ZipDownload.Source], at places: Range<Int>
+        _ sources: [ZipDownload.Source], at places: Range<Int>, with lookup: Lookup = Lookup()
     ) async throws -> [Int: [UInt8]] {
         let small = places.filter { place -> Bool in
             switch sources[place] {
@@ -54,7 +82,8 @@ struct SmallFiles {
         let results = await small.concurrentResults(limit: Self.maxConcurrency) {
             (place) async throws -> [UInt8] in
             if case .note(let text) = sources[place] { return text }
-            let reader = try await self.open(try await self.object(of: sources[place]))
+            let source = lookup.objects[place].map { ZipDownload.Source.object($0) }
+            let reader = try await self.open(try await self.object(of: source ?? sources[place]))
             return try await reader.collect(0..<reader.head.size)
         }
         return Dictionary(uniqueKeysWithValues: zip(small, try results.map { try $0.get() }))

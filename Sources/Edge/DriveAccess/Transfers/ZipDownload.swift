@@ -35,6 +35,7 @@ import Wire
     /// The range that remains to be sent.
     private var range: Range<UInt64> = 0..<0
     private var open: ObjectReader?
+    private var lookup: SmallFiles.Lookup = SmallFiles.Lookup()
     /// Prefetched small files, keyed by index.
     private var ready: [Int: [UInt8]] = [:]
 
@@ -43,8 +44,8 @@ import Wire
     enum Source {
         case none
         case object(FoundObject)
-        /// An inline file. Its manifest contains the content, so it is fetched again rather than
-        /// kept in memory.
+        /// An inline file. Its manifest contains the content, so it is fetched again, together with
+        /// its neighbors, rather than kept in memory.
         case version(ItemPath, VersionID)
         /// See `DriveWalk.Entry.note`.
         case note([UInt8])
@@ -250,8 +251,11 @@ import Wire
         _ place: Int, _ content: Range<UInt64>
     ) async throws -> ArraySlice<UInt8>? {
         if self.ready[place] == nil {
-            let places = place..<min(place + SmallFiles.maxConcurrency, self.sources.count)
-            self.ready = try await self.files.read(self.sources, at: places)
+            if !self.lookup.places.contains(place) {
+                self.lookup = try await self.files.lookUp(self.sources, from: place)
+            }
+            let end = min(place + SmallFiles.maxConcurrency, self.lookup.places.upperBound)
+            self.ready = try await self.files.read(self.sources, at: place..<end, with: self.lookup)
         }
         guard let bytes = self.ready.removeValue(forKey: place),
             UInt64(bytes.count) == content.upperBound - content.lowerBound
