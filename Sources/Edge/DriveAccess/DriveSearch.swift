@@ -57,6 +57,7 @@ package struct DriveSearch: Sendable {
     package var folders: PhotoFolders?
     /// Set if the search includes contents.
     private var snippets: Snippets?
+    private var mediaTypes: MediaTypeFilter?
 
     package init(_ options: SearchOptions, for subject: Subject, _ drives: DriveAccess) {
         self.options = options
@@ -76,6 +77,16 @@ package struct DriveSearch: Sendable {
         try await memory.reserve(forDocumentOf: Snippets.memoryBytes, growth: 0)
         self.snippets = Snippets(
             words: words, subject: self.subject, drives: self.drives, loop: loop)
+    }
+
+    /// Leaves out most items whose `Item.mediaType` has none of these families, which may be
+    /// `image`, `video` and `audio`. The caller must still check each result.
+    package mutating func preselect(mediaFamilies families: [ItemType]) {
+        guard self.drives.objects.metadata.cluster.isSupportedByAllNodes(.release04) else { return }
+        let extensions = families.flatMap {
+            MediaTypes.system.fileExtensions(ofTypesStartingWith: "\($0)/")
+        }
+        self.mediaTypes = MediaTypeFilter(families: families, extensions: extensions)
     }
 
     /// Searches below one folder.
@@ -263,6 +274,7 @@ package struct DriveSearch: Sendable {
         var query = query
         (query.after, query.limit) = (self.after, self.limit)
         query.pairsPhotos = self.options.order == .taken
+        query.mediaTypes = self.mediaTypes
         if let snippets {
             let bucket = try await self.drives.open(
                 query.drive, deadline: self.groupDeadline(deadline))

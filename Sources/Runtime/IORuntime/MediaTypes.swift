@@ -54,6 +54,11 @@ public struct MediaTypes: Sendable {
         return type == Self.unknown ? nil : self.extensionByType[type]
     }
 
+    /// Returns the sorted extensions of the types that begin with a prefix, such as `image/`.
+    public func fileExtensions(ofTypesStartingWith prefix: String) -> [String] {
+        self.typeByExtension.filter { $0.value.utf8.starts(with: prefix.utf8) }.keys.sorted()
+    }
+
     private static func withoutParameters(_ type: String) -> String {
         Substring(type.utf8.prefix { $0 != UInt8(ascii: ";") && $0 > 0x20 }).lowercased()
     }

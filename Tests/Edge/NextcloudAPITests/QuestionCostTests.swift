@@ -105,6 +105,34 @@ import Testing
         }
     }
 
+    @Test(.ci) func `a gallery search reads no row for the files of other types`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            // Only the system's table knows `psd` and `flv`, and only the uploader knows `scan`.
+            let media = ["a.JPG", "b.psd", "c.flv", "._d.png", "scan"]
+            try await dora.api.create(Array(media.dropLast()) + ["e.pdf"], in: "dora")
+            try await dora.expect(201, "PUT scan", "x", headers: ["Content-Type": "image/png"])
+            let types = ["image/%", "video/%"].map {
+                MobileApp.compare("like", "d:getcontenttype", $0)
+            }
+            let condition = "<d:or>\(types.joined())</d:or>"
+            let meter = try Meter(dora.api.testbed)
+            var rows: [Int] = []
+            for numbers in [0..<100, 100..<1_000] {
+                try await dora.api.create(numbers.map { "\($0).bin" }, in: "dora/d")
+                try await dora.api.wait(.seconds(30))
+                // The first search brings the index up to date.
+                _ = try await MobileApp.iOS.search(dora, condition)
+                let cost = try await meter.measure {
+                    let found = try await MobileApp.iOS.search(dora, condition)
+                    expectEqual(found.map(\.path).sorted(), media.sorted())
+                }
+                rows.append(cost.rows)
+            }
+            // Scanning the index in memory is charged too, as a row for about 70 names.
+            expectTrue(rows[1] < rows[0] + 90, "\(rows)")
+        }
+    }
+
     @Test(.ci) func `the unified search has further pages`() throws {
         try DAVClient.run(.nextcloud) { dora, _ in
             let names = (100..<230).map { "note\($0)" }

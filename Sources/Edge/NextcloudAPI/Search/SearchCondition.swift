@@ -1,3 +1,4 @@
+import Catalog
 import Formats
 import Primitives
 import Signing
@@ -183,6 +184,23 @@ package indirect enum SearchCondition: Equatable {
             return Timestamp(milliseconds: min(seconds, 1 << 40) * 1_000)
         case .all(let parts): return parts.compactMap(\.modifiedSince).max()
         case .any, .not, .isFolder, .compares: return nil
+        }
+    }
+
+    /// The families of media types, one of which every matching item has, or `nil` if the condition
+    /// names none.
+    var mediaFamilies: [ItemType]? {
+        let known: [ItemType] = [.image, .video, .audio]
+        switch self {
+        case .compares(.like, property: "getcontenttype", let literal),
+            .compares(.equal, property: "getcontenttype", let literal):
+            return known.first { literal.folded.starts(with: "\($0)/".utf8) }.map { [$0] }
+        case .all(let parts): return parts.compactMap(\.mediaFamilies).first
+        case .any(let parts):
+            let named = parts.compactMap(\.mediaFamilies)
+            guard named.count == parts.count else { return nil }
+            return known.filter { named.joined().contains($0) }
+        case .not, .isFolder, .compares: return nil
         }
     }
 

@@ -146,6 +146,7 @@ struct TreeSearch {
         options.matchesPaths = false
         var search = DriveSearch(options, for: self.request.subject, self.request.drives)
         search.indexingTimeout = Self.indexingTimeout
+        if let families = condition.mediaFamilies { search.preselect(mediaFamilies: families) }
         let deadline = self.request.deadline
         var (count, examined) = (0, 0)
         repeat {

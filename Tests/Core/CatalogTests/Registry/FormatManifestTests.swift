@@ -12,6 +12,7 @@ import Wire
         ClusterVersion.release01.rawValue: ["command 116 ", "query 115 ", "row 72"],
         ClusterVersion.release04.rawValue: [
             "query 155 ",
+            "media-types ",
             "command 370 ", "command 371 ",
             "command 260 ", "command 261 ", "job-fields ",
             "command 256 ", "command 257 ", "row 55", "group-version ",
@@ -64,7 +65,7 @@ import Wire
     /// The kinds of formats that nodes only send each other. All others are, or may be, stored.
     private static let wireKinds: Set<Substring> = [
         "command", "query", "result", "answer", "awaited-job", "ended-session", "folder-mode",
-        "global-index", "grantee", "group-version", "named-claims", "placeholders",
+        "global-index", "grantee", "group-version", "media-types", "named-claims", "placeholders",
         "readers", "settings-changed", "spelling", "token-choices", "unknown-age", "user-lock",
     ]
 
@@ -110,7 +111,10 @@ import Wire
         let hosts = SetNodeAddress(
             "a:1", of: NodeID(1), publicHosts: ["203.0.113.7"], publicURL: "https://a")
         let urls = ChangeConfig("bucket_events", values: [:], wrappedURLs: ["a": [1]])
+        var media = SearchQuery(SearchOptions("a"), below: [.root], in: ada.drive, for: ada)
+        media.mediaTypes = MediaTypeFilter(families: [.image], extensionHashes: [7])
         return audited + [
+            Self.format("media-types", AnyQuery(media).encoded),
             Self.format("wrapped-urls", AnyCommand(urls).encoded),
             Self.format("recovery-key", BackupTests.withRecoveryKey.encoded),
             Self.format("creating-claim", AnyCommand(creating).encoded),

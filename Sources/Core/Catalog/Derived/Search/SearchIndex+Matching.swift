@@ -73,6 +73,7 @@ extension SearchIndex {
     ) throws(StoreError) -> Matches {
         let (options, limit) = (query.options, query.limit)
         let matcher = NameMatcher(options.text)
+        let media = query.mediaTypes.map(MediaTypeFilter.Matcher.init)
         let types = options.types.reduce(options.types.isEmpty ? ~0 : 0) { $0 | 1 << $1.rawValue }
         let from = options.from?.milliseconds ?? .min
         let until = options.until?.milliseconds ?? .max
@@ -104,10 +105,10 @@ extension SearchIndex {
                 // This comes first, so that a hidden file's words can't affect the answer.
                 guard folder.words != nil || (query.includesTops && paths.isTop[position])
                 else { continue }
-                let isCandidate =
-                    withTexts
-                    ? self.texts.mayContain(query, in: entry, &matches.content) : false
                 let name = UnsafeBufferPointer(rebasing: names[entry.name])
+                guard media?.admits(entry, name, &budget) ?? true else { continue }
+                let isCandidate =
+                    withTexts ? self.texts.mayContain(query, in: entry, &matches.content) : false
                 let steps = matcher.steps(forNameOf: name.count)
                 budget.spend(steps + (entry.text >= 0 ? filterSteps : 0))
                 var rank: UInt8 = 0

@@ -14,6 +14,8 @@ struct SearchIndex: Sendable {
         var nameStart: UInt32 = 0
         var nameCount: UInt16 = 0
         var type = ItemType.other
+        /// The type by the uploader's media type alone.
+        var declaredType = ItemType.other
         /// The position in the `TextIndex`, or one of its constants.
         var text = TextIndex.noText
         var modified: Int64 = 0
@@ -149,7 +151,7 @@ struct SearchIndex: Sendable {
             self.nameCount += 1
         }
         entry.parent = parent
-        entry.type = ItemType(of: item)
+        (entry.type, entry.declaredType) = (ItemType(of: item), ItemType(declaredFor: item))
         (entry.modified, entry.updated) = (item.modified.milliseconds, item.updated.milliseconds)
         if let manifest = item.file?.head.manifest.version {
             if !WorkKind.text.applies(to: item) {

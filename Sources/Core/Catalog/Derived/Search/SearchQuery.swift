@@ -29,6 +29,8 @@ import Wire
     public var pairsPhotos = false
     /// Files whose filters have one token of each of these are candidates too. It needs `tokens`.
     @Limit(WordQuery.maxTerms) public var alternatives: [TokenChoice] = []
+    /// Needs `ClusterVersion.release04`. A timeline ignores it.
+    public var mediaTypes: MediaTypeFilter?
 
     public var slot: Slot? { self.drive.slot }
     var searchesContents: Bool { !self.tokens.isEmpty && self.options.order == .relevance }

@@ -112,7 +112,7 @@ public struct FileFormat: Sendable, Equatable {
         self.text = text
     }
 
-    private static func declared(_ mediaType: String) -> FileFormat? {
+    static func declared(_ mediaType: String) -> FileFormat? {
         let key = mediaType.utf8.prefix { $0 != UInt8(ascii: ";") && $0 > 0x20 }
             .map(Self.lowercased)
         guard let slash = key.firstIndex(of: UInt8(ascii: "/")) else { return nil }

@@ -9,4 +9,9 @@ public enum ItemType: UInt8, CaseIterable, WireMessage {
     public var isPhoto: Bool { self == .image || self == .video }
 
     init(of item: Item) { self = item.format.type }
+
+    /// Classifies a file by the media type that its uploader declared, whatever its name.
+    init(declaredFor item: Item) {
+        self = item.file?.head.attributes.contentType.flatMap(FileFormat.declared)?.type ?? .other
+    }
 }
