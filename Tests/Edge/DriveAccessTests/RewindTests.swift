@@ -29,23 +29,26 @@ extension APIClient {
 }
 
 @Suite struct RewindTests {
-    @Test(.ci) func `a preview is planned once for all its pages, until the folder changes`() throws
+    @Test(.ci, arguments: [250, 2_500])
+    func `a preview is planned once for all its pages, until the folder changes`(count: Int) throws
     {
         try APIClient.run(nodeCount: 1) { _, ben in
             let time = try await ben.moment()
-            try await ben.create((0..<2_500).map { "\($0)" }, in: "ben")
-            let line = "files/ben:1/rewind?to=\(time)&limit=500"
+            try await ben.create((0..<count).map { "\($0).bin" }, in: "ben")
+            let line = "files/ben:1/rewind?to=\(time)&limit=\(count / 5)"
             var (costs, ids) = ([Int](), Set<String>())
             for page in 0..<5 {
                 let before = try ben.edgeQueries
                 ids.formUnion(
-                    try await ben.get("\(line)&cursor=\(500 * page)").rows("changes", "id"))
+                    try await ben.get("\(line)&cursor=\(count / 5 * page)").rows("changes", "id"))
                 costs.append(try ben.edgeQueries - before)
             }
-            expectEqual(ids.count, 2_500)
-            expectTrue(costs[0] >= 3 && costs.dropFirst().allSatisfy { $0 == 1 }, "\(costs)")
+            expectEqual(ids.count, count)
+            expectTrue(costs[0] > count / 1_000, "\(costs)")
+            expectEqual(Array(costs.dropFirst()), [1, 1, 1, 1])
             try await ben.create("ben/new")
-            try await ben.get("\(line)&cursor=2500").has(["total": 2_501, "next_cursor": .null])
+            try await ben.get("\(line)&cursor=\(count)")
+                .has(["total": .integer(count + 1), "next_cursor": .null])
         }
     }
 

@@ -32,14 +32,12 @@ import Testing
         }
     }
 
-    private static let shareCount = 30
-
-    /// Runs a test in which `carl` has shared the files `f0` to `f29` with `dora`.
+    /// Runs a test in which `carl` has shared so many files with `dora`: `f0`, `f1` and so on.
     private static func withShares(
-        _ test: @escaping @Sendable (DAVClient, DAVClient, Meter) async throws -> Void
+        _ count: Int, _ test: @escaping @Sendable (DAVClient, DAVClient, Meter) async throws -> Void
     ) throws {
         try DAVClient.run(.nextcloud) { dora, carl in
-            let names = (0..<Self.shareCount).map { "f\($0)" }
+            let names = (0..<count).map { "f\($0)" }
             try await carl.api.create(names, in: "carl/x")
             for name in names { try await carl.share("x/\(name)", with: dora) }
             try await dora.api.eventually { try await dora.list("").count == 1 + names.count }
@@ -47,24 +45,26 @@ import Testing
         }
     }
 
-    @Test(.ci) func `the shares in a large folder are found without reading it`() throws {
+    @Test(.ci, arguments: [300, 3_000])
+    func `the shares in a large folder are found without reading it`(count: Int) throws {
         try DAVClient.run(.nextcloud) { dora, _ in
-            try await dora.api.create((1_000..<2_000).map { "\($0)" }, in: "dora/d")
+            try await dora.api.create((1_000..<1_000 + count).map { "\($0)" }, in: "dora/d")
             try await dora.create("other")
-            for path in ["d/1000", "d/1999", "other"] {
+            for path in ["d/1000", "d/1299", "other"] {
                 _ = try await dora.api.link(dora.id(of: path))
             }
             let cost = try await Meter(dora.api.testbed).measure {
                 let shares = try await dora.ocs("GET \(sharing)/shares?path=/d&subfiles=true")
                 expectEqual(
-                    shares.list("").map { $0.string("path") }.sorted(), ["/d/1000", "/d/1999"])
+                    shares.list("").map { $0.string("path") }.sorted(), ["/d/1000", "/d/1299"])
             }
             expectTrue((250..<700).contains(cost.rows), "\(cost)")
         }
     }
 
-    @Test(.ci) func `an idle poll reads no share, and still notices every change`() throws {
-        try Self.withShares { dora, carl, meter in
+    @Test(.ci, arguments: [18, 180])
+    func `an idle poll reads no share, and still notices every change`(count: Int) throws {
+        try Self.withShares(count) { dora, carl, meter in
             let (first, second) = (try await carl.id(of: "x/f1"), try await carl.id(of: "x/f2"))
             let changes: [() async throws -> Void] = [
                 { try await carl.expect(204, "PUT x/f0", "new") },
@@ -95,13 +95,15 @@ import Testing
         }
     }
 
-    @Test(.ci) func `a search looks up only the shares whose names match`() throws {
-        try Self.withShares { dora, _, meter in
+    @Test(.ci, arguments: [12, 120])
+    func `a search looks up only the shares whose names match`(count: Int) throws {
+        try Self.withShares(count) { dora, _, meter in
+            let name = "f\(count - 1)"
             let cost = try await meter.measure {
-                try await dora.ocs("GET search/providers/files/search?term=f29")
-                    .has(["entries": [["title": "f29 (carl)"]]])
+                try await dora.ocs("GET search/providers/files/search?term=\(name)")
+                    .has(["entries": [["title": .text("\(name) (carl)")]]])
             }
-            expectTrue((1..<Self.shareCount).contains(cost.queries), "\(cost)")
+            expectTrue((1..<30).contains(cost.queries), "\(cost)")
         }
     }
 

@@ -56,10 +56,10 @@ import Testing
         }
     }
 
-    @Test(arguments: [0, 1])
-    func `the usage of a folder without subfolders costs one request`(depth: Int) {
+    @Test(arguments: [0, 1], [30, 300])
+    func `the usage of a folder without subfolders costs one request`(depth: Int, count: Int) {
         let world = EdgeWorld()
-        for number in 0..<30 { world.store.set("ada", "box/\(number)", [1]) }
+        for number in 0..<count { world.store.set("ada", "box/\(number)", [1]) }
         world.run(configure: { $0.credentials = .session(Redacted("token")) }) { client, _ in
             var path = RemotePath(bucket: "ada", key: "box")
             path.home = .sharedDrive

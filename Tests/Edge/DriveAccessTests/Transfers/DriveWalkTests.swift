@@ -89,9 +89,10 @@ import Testing
         }
     }
 
-    @Test func `a zip archive of chosen files doesn't walk their folder`() throws {
+    @Test(arguments: [6, 60])
+    func `a zip archive of chosen files doesn't walk their folder`(count: Int) throws {
         try APIClient.run { _, ben in
-            try await ben.create((0..<60).map { "\($0)/x" }, in: "ben/d")
+            try await ben.create((0..<count).map { "\($0)/x" }, in: "ben/d")
             let ids = [try await ben.create("ben/d/z/one"), try await ben.create("ben/d/z/in/two")]
             let only = ids.map { $0.dropFirst("ben:".count) }.joined(separator: ",")
             try await ben.wait(.seconds(30))
