@@ -32,8 +32,12 @@ struct IndexEdit {
     }
 
     /// Makes a record the chunk's live one. Any previous record becomes dead.
-    mutating func insert(_ name: ChunkName, at location: ChunkIndex.Location) throws(StoreError) {
-        if let known = try self.location(of: name) {
+    ///
+    /// - Parameter known: The chunk's `location`, which every caller has had to look up already.
+    mutating func insert(
+        _ name: ChunkName, at location: ChunkIndex.Location, replacing known: ChunkIndex.Location?
+    ) throws(StoreError) {
+        if let known {
             try self.abandon(name, known)
         } else {
             self.totals.chunks += 1

@@ -210,12 +210,12 @@ struct SegmentScan {
     ) throws {
         findings.records += isIntact ? 1 : 0
         findings.torn += isIntact ? 0 : 1
-        let known = ScanDecision.Known(
-            try edit.location(of: record.name)?.position, beside: position)
+        let live = try edit.location(of: record.name)
+        let known = ScanDecision.Known(live?.position, beside: position)
         switch ScanDecision.action(for: isIntact ? .intactRecord : .badRecord, known) {
         case .insert, .supersede:
             let location = ChunkIndex.Location(record, position.segment, position.offset)
-            try edit.insert(record.name, at: location)
+            try edit.insert(record.name, at: location, replacing: live)
         case .markDead:
             try edit.markDead(record.name, position, recordBytes: UInt64(record.recordBytes))
         case .remove: try edit.remove(record.name)

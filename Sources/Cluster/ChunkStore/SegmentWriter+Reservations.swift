@@ -95,7 +95,7 @@ extension SegmentWriter {
         invariant(self.current?.offset == location.offset, "reservations are indexed in order")
         self.advance(to: location.offset + location.recordBytes)
         if written.answer == .done {
-            try edit.insert(name, at: location)
+            try edit.insert(name, at: location, replacing: nil)
         } else {
             try edit.markDead(name, location.position, recordBytes: location.recordBytes)
         }

@@ -212,7 +212,7 @@ extension SegmentWriter.Result {
         }
         let known = try edit.location(of: record.name)
         if let known, let answer = self.answer(again: record, at: known) { return answer }
-        return try self.write(piece, for: .chunk, &edit, &space)
+        return try self.write(piece, replacing: known, for: .chunk, &edit, &space)
     }
 
     /// Answers a put of a chunk that is already indexed, or returns `nil` if the existing copy is
@@ -239,8 +239,8 @@ extension SegmentWriter.Result {
 
     /// Appends a chunk's record and makes it the live one.
     private mutating func write(
-        _ piece: SegmentWriter.NewRecord, for purpose: SegmentWriter.Purpose,
-        _ edit: inout IndexEdit,
+        _ piece: SegmentWriter.NewRecord, replacing known: ChunkIndex.Location?,
+        for purpose: SegmentWriter.Purpose, _ edit: inout IndexEdit,
         _ space: inout SegmentWriter.FreeSpace
     ) throws -> SegmentWriter.Answer {
         let bytes = UInt64(piece.record.recordBytes)
@@ -251,7 +251,7 @@ extension SegmentWriter.Result {
         do throws(FileError) { location = try self.writer.append(piece) } catch {
             return SegmentWriter.Answer(error)
         }
-        try edit.insert(piece.record.name, at: location)
+        try edit.insert(piece.record.name, at: location, replacing: known)
         return .done
     }
 
@@ -313,7 +313,7 @@ extension SegmentWriter.Result {
             var staged = piece
             _ = staged.stage(copiedBytes: self.writer.counters.bytesCopied)
             let purpose: SegmentWriter.Purpose = self.writer.files.hasHoles ? .chunk : .compaction
-            let answer = try self.write(staged, for: purpose, &edit, &space)
+            let answer = try self.write(staged, replacing: location, for: purpose, &edit, &space)
             guard answer == .done else { return answer }
         }
         for tombstones in batch.tombstones {
