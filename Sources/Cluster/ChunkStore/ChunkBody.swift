@@ -9,6 +9,14 @@ package enum ChunkBody: Sendable {
     /// Frames that already lie where their record needs them, and so are written without a copy.
     case aligned(AlignedBody)
 
+    /// The frames as arrays, for which an aligned body is copied.
+    package var pieces: [[UInt8]] {
+        switch self {
+        case .pieces(let pieces): pieces
+        case .aligned(let body): withExtendedLifetime(body) { [[UInt8](body.bytes)] }
+        }
+    }
+
     /// Smaller records go through the page cache, which coalesces them until the sync.
     static let minDirectBytes = 128 << 10
 
@@ -66,37 +74,42 @@ extension SegmentWriter.NewRecord {
 
     /// Writes the record, without syncing.
     func write(to file: any File, at location: ChunkIndex.Location) throws(FileError) {
-        let offset = location.offset
-        let header = SegmentFormat.header(
-            of: self.record, segment: location.segment, offset: offset)
-        switch self.body {
-        case .aligned(let aligned): try aligned.write(after: header, to: file, at: offset)
-        case .pieces(let pieces):
-            try file.write(header, pieces: pieces, at: offset)
-            try file.startWriteback(offset..<offset + location.recordBytes)
+        guard case .aligned(let aligned) = self.body else {
+            return try file.write(adjacent: [(self, location)])
         }
+        try aligned.write(after: self.header(at: location), to: file, at: location.offset)
+    }
+
+    fileprivate func header(at location: ChunkIndex.Location) -> [UInt8] {
+        SegmentFormat.header(of: self.record, segment: location.segment, offset: location.offset)
     }
 }
 
 extension File {
-    /// Writes a header followed by a body. Small buffers are coalesced into one call; large ones
-    /// are not copied.
-    fileprivate func write(
-        _ header: [UInt8], pieces: [[UInt8]], at offset: UInt64
+    /// The size of the buffer in which records are joined, beyond which it is written and reused.
+    private static var maxJoinedBytes: Int { 4 << 20 }
+
+    /// Writes records that follow each other through the page cache, with one call if they fit into
+    /// `maxJoinedBytes`. It doesn't sync.
+    func write(
+        adjacent records: [(piece: SegmentWriter.NewRecord, location: ChunkIndex.Location)]
     ) throws(FileError) {
-        let copied = 128 << 10
-        var head = header
-        var rest = pieces[...]
-        while let piece = rest.first, head.count + piece.count <= copied {
-            head.append(contentsOf: piece)
-            rest = rest.dropFirst()
+        guard let first = records.first?.location, let last = records.last?.location else { return }
+        let range = first.offset..<last.offset + last.recordBytes
+        var (joined, start) = ([UInt8](), range.lowerBound)
+        joined.reserveCapacity(min(range.count, Self.maxJoinedBytes))
+        for (piece, location) in records {
+            if !joined.isEmpty, joined.count + Int(location.recordBytes) > Self.maxJoinedBytes {
+                try self.write(joined, at: start)
+                joined.removeAll(keepingCapacity: true)
+                start = location.offset
+            }
+            joined += repeatElement(0, count: Int(location.offset - start) - joined.count)
+            joined += piece.header(at: location)
+            for bytes in piece.body.pieces { joined += bytes }
         }
-        try self.write(head, at: offset)
-        var position = offset + UInt64(head.count)
-        for piece in rest {
-            try self.write(piece, at: position)
-            position += UInt64(piece.count)
-        }
+        try self.write(joined, at: start)
+        try self.startWriteback(range)
     }
 }
 

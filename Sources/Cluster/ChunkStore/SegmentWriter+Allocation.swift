@@ -151,6 +151,47 @@ extension SegmentWriter {
         return location
     }
 
+    /// Appends and indexes the small new chunks of a group together, and returns the indexes of
+    /// their jobs. It refuses nothing: whatever it leaves out is performed alone, and gets its
+    /// answer there.
+    mutating func appendSmallPuts(
+        of group: [Job], _ edit: inout IndexEdit, _ space: inout FreeSpace, _ syncs: inout UInt64
+    ) throws -> [Int] {
+        guard group.count > 1, !self.files.isReadOnly else { return [] }
+        // Taking more than the segment has left would end it early.
+        let left =
+            self.settings.segmentBytes - min(self.settings.segmentBytes, self.current?.offset ?? 0)
+        let small = Self.leadingPuts(in: group, areLarge: false, within: left)
+        guard small.count > 1 else { return [] }
+        let puts = try small.filter { put in
+            var piece = put.piece
+            return try piece.stage(copiedBytes: self.counters.bytesCopied) == nil
+                && edit.location(of: piece.record.name) == nil
+        }
+        let bytes: UInt64 = puts.reduce(0) { $0 + UInt64($1.piece.record.recordBytes) }
+        guard !puts.isEmpty, try self.allocate(bytes, for: .chunk, &space, &syncs),
+            let current = self.current
+        else { return [] }
+        var end = current.offset
+        let records = puts.map { put -> (piece: NewRecord, location: ChunkIndex.Location) in
+            let location = ChunkIndex.Location(put.piece.record, current.number, end)
+            end += location.recordBytes
+            return (put.piece, location)
+        }
+        do throws(FileError) { try current.file.write(adjacent: records) } catch {
+            // The write may have left several readable records without a row in the index, and the
+            // next record would overwrite only the first. Truncating also frees preallocated space.
+            try current.file.truncate(to: current.offset)
+            self.current?.allocatedBytes = current.offset
+            return []
+        }
+        self.advance(to: end)
+        for (piece, location) in records {
+            try edit.insert(piece.record.name, at: location, replacing: nil)
+        }
+        return puts.map(\.job)
+    }
+
     mutating func append(
         _ tombstones: SegmentFormat.Tombstones
     ) throws(FileError) -> ChunkIndex.Position {

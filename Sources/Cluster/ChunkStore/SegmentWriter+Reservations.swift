@@ -45,6 +45,16 @@ extension SegmentWriter {
         // Index rows that didn't fit on the disk (`unwritten`) must be written before any new
         // record, or the index would skip theirs.
         guard group.count > 1, self.unwritten == nil, !self.files.isReadOnly else { return [] }
+        let puts = Self.leadingPuts(in: group, areLarge: true, within: self.settings.segmentBytes)
+        let bytes: UInt64 = puts.reduce(0) { $0 + UInt64($1.piece.record.recordBytes) }
+        return puts.count > 1 && bytes >= self.settings.minConcurrentBytes ? puts : []
+    }
+
+    /// Returns the large or the small puts that may overtake the rest of their group, as far as
+    /// their records fit into `maxBytes`. No two have the same chunk.
+    static func leadingPuts(
+        in group: [Job], areLarge: Bool, within maxBytes: UInt64
+    ) -> [(job: Int, piece: NewRecord)] {
         var puts: [(job: Int, piece: NewRecord)] = []
         var names: Set<ChunkName> = []
         var bytes: UInt64 = 0
@@ -52,13 +62,12 @@ extension SegmentWriter {
             // A put that overtook a delete of its chunk would be acknowledged, and gone.
             if case .delete = job { break }
             guard case .put(let piece) = job, names.insert(piece.record.name).inserted,
-                piece.usesDirectIO,
-                bytes + UInt64(piece.record.recordBytes) <= self.settings.segmentBytes
+                piece.usesDirectIO == areLarge, bytes + UInt64(piece.record.recordBytes) <= maxBytes
             else { continue }
             puts.append((number, piece))
             bytes += UInt64(piece.record.recordBytes)
         }
-        return puts.count > 1 && bytes >= self.settings.minConcurrentBytes ? puts : []
+        return puts
     }
 
     /// Gives consecutive locations to those puts whose chunks are new, or to none if the disk is

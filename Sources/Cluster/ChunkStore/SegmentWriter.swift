@@ -110,6 +110,9 @@ struct SegmentWriter: Sendable {
             try result.writer.settle(one, &edit)
             settled[one.reservation.job] = one.answer
         }
+        for job in try result.writer.appendSmallPuts(of: group, &edit, &space, &result.syncs) {
+            settled[job] = .done
+        }
         for (number, job) in group.enumerated() {
             let answer = try settled[number] ?? result.perform(job, &edit, &space)
             result.answers.append(answer)

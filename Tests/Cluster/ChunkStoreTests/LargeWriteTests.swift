@@ -10,18 +10,19 @@ import Telemetry
 import Testing
 import Wire
 
-/// Records that are written with direct I/O, in place and concurrently.
+/// Records that are written with direct I/O, in place and concurrently, or joined into one write.
 struct LargeWriteTests {
     private static let chunks = (1...4).map { TestChunk($0, plainBytes: 132_000) }
 
     /// Runs `work` while a commit is under way, so that its jobs form one group.
     private static func inOneGroup(
-        _ store: ChunkStore, _ machine: StoreMachine, _ work: [@Sendable () async -> Void]
+        _ store: ChunkStore, _ machine: StoreMachine, _ work: [@Sendable () async -> Void],
+        behind first: TestChunk = TestChunk(99)
     ) async {
         let loop = machine.node.environment.loops[0]
         machine.node.disk.conditions.syncTime = .milliseconds(20)...(.milliseconds(20))
         await withTaskGroup(of: Void.self) { group in
-            group.addTask { _ = await store.put(TestChunk(99)) }
+            group.addTask { _ = await store.put(first) }
             for job in work {
                 try? await loop.sleep(for: .milliseconds(2))
                 group.addTask { await job() }
@@ -210,6 +211,52 @@ struct LargeWriteTests {
         let machine = StoreMachine()
         machine.run { store in #expect(await store.put(TestChunk(1)) == .stored) }
         #expect(machine.node.disk.usedBytes < 500_000)
+    }
+
+    @Test func `a further small record of a group costs one lookup, and no write`() {
+        let machine = StoreMachine()
+        machine.run { store in
+            #expect(await store.put(TestChunk(98)) == .stored)
+            await store.maintenanceFinished()
+            var costs: [Int] = []
+            for numbers: Range<UInt64> in [10..<12, 20..<27] {
+                let chunks = numbers.map { TestChunk($0, plainBytes: 9_000) }
+                var work: [@Sendable () async -> Void] = []
+                for chunk in chunks { work.append { _ = await store.put(chunk) } }
+                let before = machine.node.disk.operationCount
+                await Self.inOneGroup(
+                    store, machine, work, behind: TestChunk(100 + numbers.lowerBound))
+                costs.append(machine.node.disk.operationCount - before)
+                for chunk in chunks { #expect(await store.holds(chunk)) }
+            }
+            #expect(costs[1] - costs[0] == 5)
+        }
+    }
+
+    @Test func `small records whose shared write fails are written one by one`() throws {
+        let (machine, stored) = (StoreMachine(), Notes<TestChunk>())
+        // Without preallocation, it is the write that finds the disk full, after some records.
+        machine.node.disk.conditions.hasFallocate = false
+        let chunks = (1...6).map { TestChunk($0, plainBytes: 15_000) }
+        machine.run { store in
+            await store.maintenanceFinished()
+            var work: [@Sendable () async -> Void] = []
+            for chunk in chunks {
+                work.append { if await store.put(chunk) == .stored { stored.add(chunk) } }
+            }
+            let disk = machine.node.disk
+            work.append { disk.capacityBytes = disk.usedBytes + 40_000 }
+            await Self.inOneGroup(store, machine, work)
+            disk.capacityBytes = 64 << 20
+            #expect(await store.put(TestChunk(7)) == .stored)
+        }
+        try machine.loseIndex()
+        machine.run { store in
+            var held: [Bool] = []
+            for chunk in chunks { held.append(await store.holds(chunk)) }
+            #expect(held == [true, true, false, false, false, false])
+            #expect(stored.all.count == 2)
+        }
     }
 
     @Test func `a put overtakes neither a put nor a delete of its chunk`() {
