@@ -40,42 +40,57 @@ extension ChunkStore {
     package nonisolated func read(
         _ request: ReadChunkRequest
     ) async -> (ReadChunkResponse, [UInt8]) {
-        let (answer, frames) = await self.withLocation(request.name, mayBeOpen: true) {
-            reader, location throws(SegmentReader.Failure) -> (ReadChunkResponse, [UInt8]) in
-            guard request.frames.upperBound <= Int(location.frameCount) else {
-                return (.device("the chunk has \(location.frameCount) frames"), [])
+        let found = await self.read(LocalReadRequest(request))
+        return (found.head, found.sealed)
+    }
+
+    /// Does the same, unless the request can decrypt the frames on the disk's thread. Their tags
+    /// prove more than checksums, which are then needed only to tell what is wrong with a copy.
+    nonisolated func read(_ local: LocalReadRequest) async -> LocalReadResult {
+        let (name, run) = (local.request.name, local.request.frames)
+        let found = await self.withLocation(name, mayBeOpen: true) {
+            reader, location throws(SegmentReader.Failure) -> LocalReadResult in
+            guard run.upperBound <= Int(location.frameCount) else {
+                return LocalReadResult(.device("the chunk has \(location.frameCount) frames"))
             }
-            let record = try self.openRecords.open(request.name, at: location, with: reader)
-            let (lengths, frames) = try reader.frames(request.frames, of: record)
-            return (.found(chunkSealedBytes: location.sealedBytes, frameLengths: lengths), frames)
+            let record = try self.openRecords.open(name, at: location, with: reader)
+            if let decrypt = local.decrypt,
+                let plain = try reader.offer(run, of: record, to: decrypt)
+            {
+                return LocalReadResult(plain: plain, chunkSealedBytes: location.sealedBytes)
+            }
+            let (lengths, frames) = try reader.frames(run, of: record)
+            self.counters.bytesChecksummed.add(UInt64(record.range(of: run).count))
+            return LocalReadResult(
+                .found(chunkSealedBytes: location.sealedBytes, frameLengths: lengths),
+                sealed: frames)
         } isBad: {
-            guard case .found(_, let lengths) = $0.0 else { return false }
+            guard case .found(_, let lengths) = $0.head else { return false }
             return lengths.contains(0)
         } onError: { error in
             switch error {
-            case .none: (.missing, [])
+            case .none: LocalReadResult(.missing)
             case .unreadable(let location):
-                (
+                LocalReadResult(
                     .found(
                         chunkSealedBytes: location.sealedBytes,
-                        frameLengths: [UInt32](repeating: 0, count: request.frames.count)), []
-                )
-            case .device(let reason): (.device(reason), [])
+                        frameLengths: [UInt32](repeating: 0, count: run.count)))
+            case .device(let reason): LocalReadResult(.device(reason))
             }
         }
-        switch answer {
+        switch found.head {
         case .found(_, let lengths):
             let bad = lengths.count { $0 == 0 }
-            self.counters.framesRead.add(UInt64(lengths.count - bad))
+            self.counters.framesRead.add(UInt64(run.count - bad))
             self.counters.badFrames.add(UInt64(bad))
         case .missing, .device: break
         }
-        return (answer, frames)
+        return found
     }
 
     /// See `DiskSet.readCached`.
     nonisolated func readCached(
-        _ request: ReadChunkRequest, with reader: CachedFrames.Reader
+        _ request: ReadChunkRequest, with reader: StoredFrames.Reader
     ) -> [UInt8]? {
         guard let record = self.openRecords[request.name],
             request.frames.upperBound <= record.frames.count,
@@ -83,10 +98,7 @@ extension ChunkStore {
         else { return nil }
         let range = record.range(of: request.frames)
         guard !range.isEmpty, file.mayBeCached(range) else { return nil }
-        let cached = CachedFrames(
-            chunkSealedBytes: record.location.sealedBytes,
-            frames: Array(record.frames[request.frames]),
-            read: { file.readCached(into: $0, at: range.lowerBound + UInt64($1)) })
+        let cached = record.offer(request.frames) { file.readCached(into: $0, at: $1) }
         guard let bytes = reader(cached) else { return nil }
         self.counters.cachedReads.add()
         self.counters.framesRead.add(UInt64(request.frames.count))

@@ -6,6 +6,7 @@ extension ChunkStore {
         package let chunksStored: Counter
         package let bytesStored: Counter
         package let bytesCopied: Counter
+        package let bytesChecksummed: Counter
         package let concurrentWrites: Counter
         package let syncs: Counter
         package let framesRead: Counter
@@ -30,13 +31,16 @@ extension ChunkStore {
             self.bytesCopied = registry.counter(
                 "holdfast_store_copied_bytes_total",
                 help: "Bytes copied to align them for direct I/O.")
+            self.bytesChecksummed = registry.counter(
+                "holdfast_store_checksummed_bytes_total",
+                help: "Bytes whose checksums were verified for a client's read.")
             self.concurrentWrites = registry.counter(
                 "holdfast_store_concurrent_writes_total",
                 help: "Records written concurrently with others of their commit.")
             self.syncs = registry.counter(
                 "holdfast_store_syncs_total", help: "Syncs of segment files.")
             self.framesRead = registry.counter(
-                "holdfast_store_frames_read_total", help: "Frames read with a valid checksum.")
+                "holdfast_store_frames_read_total", help: "Frames read intact.")
             self.badFrames = registry.counter(
                 "holdfast_store_bad_frames_total", help: "Frames read with an invalid checksum.")
             self.lookups = registry.counter(

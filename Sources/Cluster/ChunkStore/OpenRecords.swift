@@ -24,6 +24,18 @@ final class OpenRecords: Sendable {
             let range = self.frames.sealedRange(ofFrames: run)
             return start + UInt64(range.lowerBound)..<start + UInt64(range.upperBound)
         }
+
+        /// Describes some frames to a reader.
+        ///
+        /// - Parameter read: Fills a buffer from an offset in the segment, or returns `false`.
+        func offer(
+            _ run: Range<Int>, read: @escaping (UnsafeMutableRawBufferPointer, UInt64) -> Bool
+        ) -> StoredFrames {
+            let offset = self.range(of: run).lowerBound
+            return StoredFrames(
+                chunkSealedBytes: self.location.sealedBytes, frames: Array(self.frames[run]),
+                read: { read($0, offset) })
+        }
     }
 
     /// Enough for 5 GiB of large chunks.

@@ -33,6 +33,28 @@ struct SegmentReader {
         return Self.intact(Array(record.frames[run]), in: sealed)
     }
 
+    /// Lets `reader` read a range of a record's frames through the page cache, and returns its
+    /// result.
+    func offer(
+        _ run: Range<Int>, of record: OpenRecords.Record, to reader: StoredFrames.Reader
+    ) throws(Failure) -> [UInt8]? {
+        guard run.upperBound <= record.frames.count else { throw .noRecord }
+        var failure: FileError?
+        let stored = record.offer(run) { buffer, offset in
+            do throws(FileError) {
+                let file = try self.files.file(record.location.segment)
+                return try file.read(into: buffer, at: offset) == buffer.count
+            } catch {
+                failure = error
+                return false
+            }
+        }
+        let result = reader(stored)
+        // A failing disk can take seconds for each attempt, so it doesn't get a second one.
+        if let failure { throw .file(failure) }
+        return result
+    }
+
     /// Reads a record's header and all its frames with one request to the disk.
     func whole(
         _ name: ChunkName, at location: ChunkIndex.Location

@@ -92,11 +92,11 @@ package final class ObjectAccess: ObjectStore {
         }
     }
 
-    /// Reads frames from the store in this process.
+    /// Reads frames from the store in this process, for a caller on the given loop.
     package typealias LocalRead =
-        @Sendable ([ReadChunkRequest]) async -> [(ReadChunkResponse, [UInt8])]
+        @Sendable ([LocalReadRequest], any EventLoop) async -> [LocalReadResult]
     /// Offers frames in that store's page cache to a reader, without blocking.
-    package typealias CachedRead = @Sendable (ReadChunkRequest, CachedFrames.Reader) -> [UInt8]?
+    package typealias CachedRead = @Sendable (ReadChunkRequest, StoredFrames.Reader) -> [UInt8]?
 
     /// Reads this node's own copies without a call from now on.
     package func useLocalStore(_ read: @escaping LocalRead, cached: CachedRead? = nil) {

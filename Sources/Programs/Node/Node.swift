@@ -104,7 +104,7 @@ package final class Node: Sendable {
         }
 
         let maintenance = store.map { startup.makeMaintenance($0, cluster) }
-        if let store { access.useLocalStore(store.read(all:), cached: store.readCached) }
+        if let store { access.useLocalStore(store.read(local:on:), cached: store.readCached) }
         router.serve(
             meta: meta, store: store.map { StoreNode(store: $0, maintenance: maintenance) },
             cluster: cluster)

@@ -54,6 +54,20 @@ struct StreamedReadTests {
         }
     }
 
+    @Test(.ci) func `a local chunk that isn't cached is verified by its tags alone`() throws {
+        try Self.run { object in
+            let edge = object.copies[0]
+            edge.chunkDisks[0].conditions.evictionProbability = 1
+            let counters = try #require(object.cluster.node(on: edge)?.store).counters
+            let checksummed = counters.bytesChecksummed.value
+            // Hedged reads, streams, and a few frames that must be moved to be decrypted.
+            for _ in 0..<2 { try await object.expectRead(through: edge) }
+            try await object.expectRead(10..<200_000, through: edge)
+            expectEqual(counters.bytesChecksummed.value, checksummed)
+            #expect(counters.framesRead.value >= 34)
+        }
+    }
+
     @Test(.ci) func `a coded chunk takes one call for each slice of each data fragment`() throws {
         try Self.run(isCoded: true) { object in
             let edge = object.testbed[0]

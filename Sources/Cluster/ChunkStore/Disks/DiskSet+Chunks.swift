@@ -4,6 +4,7 @@ import IORuntime
 import OrderedStorage
 import Primitives
 import Synchronization
+import Telemetry
 
 /// The interface of `ChunkStore`, over all online disks.
 extension DiskSet {
@@ -184,15 +185,17 @@ extension DiskSet {
 
     /// Returns an intact answer if any disk has one, or else a bad one.
     private func best<Value: Sendable>(
-        of name: ChunkName, likelyOn likely: ChunkDisk? = nil,
+        of name: ChunkName, likelyOn likely: ChunkDisk? = nil, on loop: (any EventLoop)? = nil,
         _ read: @escaping @Sendable (ChunkStore) async -> Value, quality: (Value) -> Quality
     ) async -> Value? {
-        if let answer = await likely?.run(read), quality(answer) == .intact { return answer }
+        if let answer = await likely?.run(on: loop, read), quality(answer) == .intact {
+            return answer
+        }
         var bad: Value?
         // The chunk may move to another disk between the lookup and the read.
         for _ in 0..<min(2, self.disks.count) where bad == nil {
             for disk in await self.holders(of: name) {
-                guard let answer = await disk.run(read) else { continue }
+                guard let answer = await disk.run(on: loop, read) else { continue }
                 switch quality(answer) {
                 case .intact: return answer
                 case .bad: bad = bad ?? answer
@@ -211,10 +214,18 @@ extension DiskSet {
         return await requests.concurrentMap { await self.read($0) }
     }
 
+    /// Reads for the edge in this process. It involves only `loop` and the disks' threads.
+    package func read(local reads: [LocalReadRequest], on loop: any EventLoop) async
+        -> [LocalReadResult]
+    {
+        if reads.count == 1 { return [await self.read(reads[0], on: loop)] }
+        return await reads.concurrentMap { await self.read($0, on: loop) }
+    }
+
     /// Offers frames that are in the page cache to `reader`, and returns its result. It doesn't
     /// block. `nil` says nothing about the copy: only `read` does.
     package func readCached(
-        _ request: ReadChunkRequest, with reader: CachedFrames.Reader
+        _ request: ReadChunkRequest, with reader: StoredFrames.Reader
     ) -> [UInt8]? {
         self.disk(withOpen: request.name)?.runNow { $0.readCached(request, with: reader) }
     }
@@ -224,29 +235,45 @@ extension DiskSet {
     }
 
     package func read(_ request: ReadChunkRequest) async -> (ReadChunkResponse, [UInt8]) {
-        var answer = ReadChunkResponse.missing
-        let intact = self.readCached(request) { cached -> [UInt8]? in
+        let found = await self.read(LocalReadRequest(request), on: self.loop)
+        return (found.head, found.sealed)
+    }
+
+    private func read(_ local: LocalReadRequest, on loop: any EventLoop) async -> LocalReadResult {
+        if let intact = self.readIfCached(local) { return intact }
+        let name = local.request.name
+        let likely = self.disks.count > 1 ? self.disk(withOpen: name) : nil
+        let found = await self.best(of: name, likelyOn: likely, on: loop) {
+            await $0.read(local)
+        } quality: {
+            if case .found(_, let lengths) = $0.head, !lengths.contains(0) { return .intact }
+            return $0.head == .missing ? .missing : .bad
+        }
+        return found ?? LocalReadResult(self.doubt.map { .device($0) } ?? .missing)
+    }
+
+    /// Answers a read without blocking, if its frames are in the page cache and intact.
+    private func readIfCached(_ local: LocalReadRequest) -> LocalReadResult? {
+        var (chunkBytes, lengths): (UInt32, [UInt32]) = (0, [])
+        let intact = self.readCached(local.request) { cached -> [UInt8]? in
+            chunkBytes = cached.chunkSealedBytes
+            if let decrypt = local.decrypt { return decrypt(cached) }
             let size = cached.frames.sealedBytes
             let sealed = [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
                 let bytes = UnsafeMutableRawBufferPointer(start: buffer.baseAddress, count: size)
-                count = cached.read(bytes, 0) ? size : 0
+                count = cached.read(bytes) ? size : 0
             }
-            guard !sealed.isEmpty, !FrameChecksums.check([sealed], cached.frames).contains(false)
-            else { return nil }
-            answer = .found(
-                chunkSealedBytes: cached.chunkSealedBytes,
-                frameLengths: cached.frames.map(\.sealedBytes))
-            return sealed
+            guard !sealed.isEmpty else { return nil }
+            self.counters.bytesChecksummed.add(UInt64(size))
+            lengths = cached.frames.map(\.sealedBytes)
+            return FrameChecksums.check([sealed], cached.frames).contains(false) ? nil : sealed
         }
-        if let intact { return (answer, intact) }
-        let likely = self.disks.count > 1 ? self.disk(withOpen: request.name) : nil
-        let found = await self.best(of: request.name, likelyOn: likely) {
-            await $0.read(request)
-        } quality: {
-            if case .found(_, let lengths) = $0.0, !lengths.contains(0) { return .intact }
-            return $0.0 == .missing ? .missing : .bad
+        guard let intact else { return nil }
+        guard local.decrypt == nil else {
+            return LocalReadResult(plain: intact, chunkSealedBytes: chunkBytes)
         }
-        return found ?? (self.doubt.map { .device($0) } ?? .missing, [])
+        return LocalReadResult(
+            .found(chunkSealedBytes: chunkBytes, frameLengths: lengths), sealed: intact)
     }
 
     /// - Parameter fromDevice: Verifies the copy for a repair, which needs it on an online disk.

@@ -65,6 +65,13 @@ package struct FrameAssembly {
         return bad
     }
 
+    /// Takes all frames from `FrameRequest.decryptInPlace`, which has authenticated them.
+    mutating func take(plain: [UInt8]) {
+        self.plain = plain
+        self.isVerified = [Bool](repeating: true, count: self.targets.frames.count)
+        self.runs = [:]
+    }
+
     /// Keeps the frames that this response was the first to have intact.
     private mutating func copy(_ added: [Int], of sent: SentFrames) {
         var cursor = PieceCursor(sent.body)

@@ -44,31 +44,56 @@ package struct FrameRequest: Sendable {
         return assembly.finish()
     }
 
-    /// Reads each frame to where its plaintext belongs, and decrypts it while it is still in the
-    /// processor's cache. Returns `nil` unless all are read and authentic.
-    func decryptInPlace(_ cached: CachedFrames) -> [UInt8]? {
+    /// Reads the frames, and decrypts them within the same buffer. Returns `nil` unless all are
+    /// authentic.
+    ///
+    /// One read fetches them all, or a cold disk would get a request for each frame. They land
+    /// at the buffer's end, and the plaintext grows from its start. No frame is longer than its
+    /// plaintext and a tag, so the plaintext never reaches a frame that is yet to be decrypted.
+    ///
+    /// The cipher allows no partial overlap of a frame and its own plaintext, so such a frame is
+    /// moved first. A large buffer has one frame to spare, which keeps the two apart throughout.
+    func decryptInPlace(_ stored: StoredFrames) -> [UInt8]? {
+        let (size, sealedBytes) = (self.plainBytes, stored.frames.sealedBytes)
+        let fits = zip(self.frames, stored.frames).allSatisfy { number, frame in
+            Int(frame.sealedBytes) <= self.layout.plainRange(ofFrame: number).count
+                + FrameCodec.tagBytes
+        }
+        guard fits, stored.frames.count == self.frames.count else { return nil }
         let codec = FrameCodec(chunkKey: self.key)
-        let size = self.plainBytes
-        // A frame's tag lies in the next frame's place, and the last one's beyond the end.
-        let capacity = size + FrameCodec.tagBytes
+        let spare = self.frames.count > SliceCache.framesPerSlice / 2 ? FrameCodec.frameBytes : 0
+        let capacity = size + self.frames.count * FrameCodec.tagBytes + spare
         let plain = [UInt8](unsafeUninitializedCapacity: capacity) { buffer, count in
-            let output = UnsafeMutableRawBufferPointer(buffer)
-            var offset = 0
-            for (number, frame) in zip(self.frames, cached.frames) {
+            let bytes = UnsafeMutableRawBufferPointer(buffer)
+            var start = capacity - sealedBytes
+            guard stored.read(UnsafeMutableRawBufferPointer(rebasing: bytes[start..<capacity]))
+            else { return }
+            for (number, frame) in zip(self.frames, stored.frames) {
                 let length = Int(frame.sealedBytes)
                 let end = count + self.layout.plainRange(ofFrame: number).count
-                guard count + length <= capacity else { return }
-                let sealed = UnsafeMutableRawBufferPointer(rebasing: output[count..<count + length])
-                guard cached.read(sealed, offset),
+                var sealed = UnsafeRawBufferPointer(rebasing: bytes[start..<start + length])
+                if count < start, start < end {
+                    let moved = UnsafeMutableRawBufferPointer(
+                        rebasing: bytes[count..<count + length])
+                    moved.copyMemory(from: sealed)
+                    sealed = UnsafeRawBufferPointer(moved)
+                }
+                guard
                     codec.open(
-                        UnsafeRawBufferPointer(sealed), number: number,
-                        isLast: number == self.layout.frameCount - 1,
-                        into: UnsafeMutableRawBufferPointer(rebasing: output[count..<end]))
+                        sealed, number: number, isLast: number == self.layout.frameCount - 1,
+                        into: UnsafeMutableRawBufferPointer(rebasing: bytes[count..<end]))
                 else { return }
-                (count, offset) = (end, offset + length)
+                (count, start) = (end, start + length)
             }
         }
         return plain.count == size ? plain : nil
+    }
+
+    /// Returns how the store in this process can decrypt its answer to a read of some frames, or
+    /// `nil` unless that would complete this request.
+    func decryption(of frames: Range<Int>) -> LocalReadRequest.Decrypt? {
+        guard !self.needsSealed, frames == self.frames else { return nil }
+        return { self.decryptInPlace($0) }
     }
 
     /// Returns whether a response is one buffer with all frames, none of them compressed.
@@ -100,7 +125,7 @@ package struct FrameRequest: Sendable {
         }
         guard isAuthentic else { return nil }
         buffer.removeLast(self.frames.count * FrameCodec.tagBytes)
-        return VerifiedFrames(plain: buffer, sealed: SealedFrames(lengths: [], body: []))
+        return VerifiedFrames(plain: buffer)
     }
 
     private var plainBytes: Int {
@@ -159,4 +184,9 @@ package struct VerifiedFrames: Sendable {
     package let plain: [UInt8]
     /// May be empty if the request doesn't need them.
     package let sealed: SealedFrames
+}
+
+extension VerifiedFrames {
+    /// Wraps authenticated plaintext, for a request that doesn't need the encrypted frames.
+    init(plain: [UInt8]) { self.init(plain: plain, sealed: SealedFrames(lengths: [], body: [])) }
 }

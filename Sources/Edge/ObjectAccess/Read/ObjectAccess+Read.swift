@@ -86,9 +86,10 @@ extension ObjectAccess {
                 case .inline(let bytes): results[index] = .success(bytes)
                 case .chunks(let source):
                     guard !reader.usesCache, wanted.count < ReadChunksRequest.maxChunks,
-                        let request = source.onlyRun?.wholeRequest,
+                        var request = source.onlyRun?.wholeRequest,
                         UInt64(request.chunk.plainLength) == version.head.size
                     else { continue }
+                    request.needsSealed = false
                     wanted.append((index, request))
                 }
             } catch { results[index] = .failure(error) }

@@ -80,10 +80,9 @@ extension ChunkReader {
             group.cancelAll()
         }
         let lengths = found.map { UInt32($0?.count ?? 0) }
-        return (
-            .found(chunkSealedBytes: 0, frameLengths: lengths),
-            found.compactMap { $0.map { Array($0) } }
-        )
+        return Answer(
+            head: .found(chunkSealedBytes: 0, frameLengths: lengths),
+            body: found.compactMap { $0.map { Array($0) } })
     }
 
     /// Reads a fragment's header, and its frames in the stripes of some of the chunk's frames.
@@ -95,7 +94,7 @@ extension ChunkReader {
         let requests = [ReadChunkRequest(name: stripes.name, frames: 0..<1), stripes].filter {
             !$0.frames.isEmpty
         }
-        let answer: (heads: [ReadChunkResponse], body: [[UInt8]])
+        let answer: Reply
         do {
             answer = try await self.send(
                 requests, to: source.node, on: loop, by: progress.deadline, progress: progress)

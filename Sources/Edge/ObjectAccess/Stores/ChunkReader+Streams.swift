@@ -37,10 +37,10 @@ extension ChunkReader {
         let request = ReadChunkRequest(name: wanted.chunk.name, frames: wanted.frames)
         var wasRead = false
         let plain = read(request) { cached -> [UInt8]? in
-            let watched = CachedFrames(
+            let watched = StoredFrames(
                 chunkSealedBytes: cached.chunkSealedBytes, frames: cached.frames
-            ) { buffer, offset in
-                wasRead = cached.read(buffer, offset)
+            ) { buffer in
+                wasRead = cached.read(buffer)
                 return wasRead
             }
             return wanted.decryptInPlace(watched)
@@ -75,10 +75,11 @@ extension ChunkReader {
             guard node != Self.decoder, let timeout = scores.streamTimeout(with: node, at: began)
             else { return nil }
             let frames = wanted.frames.clamped(to: target.frames)
-            var answer: (heads: [ReadChunkResponse], body: [[UInt8]])
+            var answer: Reply
             do {
                 answer = try await self.send(
-                    [target.request(frames, to: target.key.name.fragment)], to: node, on: loop,
+                    [target.request(frames, to: target.key.name.fragment)],
+                    decryptions: [wanted.decryption(of: frames)], to: node, on: loop,
                     by: min(whole.deadline, began + timeout), progress: whole, isStream: true)
             } catch {
                 if (error as? CallError)?.isLocal == true { return nil }
@@ -91,6 +92,7 @@ extension ChunkReader {
             if case .found(_, let lengths) = answer.heads[0] {
                 let now = self.environment.now
                 scores.observe(node, now - began, at: now)
+                if let plain = answer.plain[0] { return VerifiedFrames(plain: plain) }
                 // A local disk's thread may still share its buffer, which writing would copy.
                 if self.localRead(of: node) == nil, wanted.canDecryptInPlace(answer.body) {
                     let verified = wanted.decryptInPlace(received: &answer.body[0])

@@ -8,7 +8,6 @@ import Placement
 import Primitives
 import Synchronization
 import Telemetry
-import Wire
 
 /// Fetches frames from stores. This is the I/O shell of the `ChunkRead` state machine.
 ///
@@ -36,8 +35,12 @@ final class ChunkReader: Sendable {
         self.counters = counters
     }
 
-    /// A store's response for one chunk, and the frames.
-    typealias Answer = (ReadChunkResponse, [[UInt8]])
+    /// A store's response for one chunk, and either the frames or their plaintext.
+    struct Answer: Sendable {
+        let head: ReadChunkResponse
+        let body: [[UInt8]]
+        var plain: [UInt8]?
+    }
 
     private enum Event: Sendable {
         case answered(call: Int, Result<[Answer], any Error>)
@@ -91,6 +94,7 @@ final class ChunkReader: Sendable {
         let progress: CallProgress
         /// What is asked, and the position of each part's read.
         var parts: [(place: Int, target: ReadTarget, frames: Range<Int>)] = []
+        var decryptions: [LocalReadRequest.Decrypt?] = []
         var isAnswered = false
 
         /// Returns the positions of the reads that still wait for this call.
@@ -248,7 +252,7 @@ final class ChunkReader: Sendable {
                 }
             }
             while reads.contains(where: { $0.read.outcome == .undecided }) {
-                for call in self.takeCalls(from: &reads, within: whole) {
+                for call in self.takeCalls(from: &reads, of: wanted, within: whole) {
                     let number = calls.count
                     calls.append(call)
                     group.addTask {
@@ -300,9 +304,9 @@ final class ChunkReader: Sendable {
     }
 
     /// Groups the unsent requests by store.
-    private func takeCalls(from reads: inout [RunningRead], within whole: CallProgress)
-        -> [Call]
-    {
+    private func takeCalls(
+        from reads: inout [RunningRead], of wanted: [FrameRequest], within whole: CallProgress
+    ) -> [Call] {
         var calls: [Call] = []
         for place in reads.indices {
             guard let ask = reads[place].unsent.take() else { continue }
@@ -317,6 +321,7 @@ final class ChunkReader: Sendable {
                     Call(node: ask.node, began: now, progress: .init(at: now, within: whole)))
             }
             calls[call].parts.append((place, reads[place].target, ask.frames))
+            calls[call].decryptions.append(wanted[reads[place].request].decryption(of: ask.frames))
         }
         return calls
     }
@@ -332,14 +337,19 @@ final class ChunkReader: Sendable {
             let (place, chunk, frames) = (part.place, part.target.chunk, part.frames)
             guard reads[place].read.outcome == .undecided else { continue }
             let failure: ChunkError
-            switch answers.map({ $0[index] }) {
+            switch answers.map({ ($0[index].head, $0[index]) }) {
             // Only a whole chunk must have the manifest's size. A fragment's record is smaller.
-            case .success((.found(let size, let lengths), let body))
+            case .success((.found(let size, let lengths), let found))
             where size == chunk.sealedLength || part.target.key.name != chunk.name:
                 if !isObserved { scores.observe(node, now - call.began, at: now) }
                 isObserved = true
-                let sizes = lengths.map { Int($0) }
-                let bad = assemblies[reads[place].request].take(frames, lengths: sizes, body: body)
+                let (request, sizes) = (reads[place].request, lengths.map { Int($0) })
+                var bad: [(frame: Int, error: ChunkError)] = []
+                if let plain = found.plain {
+                    assemblies[request].take(plain: plain)
+                } else {
+                    bad = assemblies[request].take(frames, lengths: sizes, body: found.body)
+                }
                 if node != Self.decoder { self.note(bad) }
                 reads[place].unsent = reads[place].read.answered(by: node, bad: bad)
                 continue
@@ -422,46 +432,13 @@ final class ChunkReader: Sendable {
         let requests = call.parts.map {
             $0.target.request($0.frames, to: $0.target.key.name.fragment)
         }
-        let (heads, body) = try await self.send(
-            requests, to: call.node, on: loop, by: call.progress.deadline, progress: call.progress)
-        return Array(zip(heads, body.divided(into: heads.map { $0.sealedBytes })))
-    }
-
-    /// Returns a store's response to each request, and the frames of all.
-    ///
-    /// - Parameter isStream: Whether the frames may be damaged in transit without an error.
-    func send(
-        _ requests: [ReadChunkRequest], to node: NodeID, on loop: any EventLoop,
-        by deadline: Instant, progress: CallProgress? = nil, isStream: Bool = false
-    ) async throws -> (heads: [ReadChunkResponse], body: [[UInt8]]) {
-        self.counters.calls.add()
-        guard let read = self.localRead(of: node) else {
-            let head = ReadChunksRequest(chunks: requests).encoded
-            let request = PeerRequest(
-                kind: StoreCallKind.readChunks, head: head, verifiesResponse: isStream,
-                progress: progress)
-            let response = try await self.cluster.peers.call(
-                node, request, lane: .bulk, deadline: deadline)
-            let answers = try ReadChunksResponse(decoding: response.head).chunks
-            guard answers.count == requests.count else {
-                throw CallError.malformed(.invalid(field: "chunks", offset: 0))
-            }
-            return (answers, response.body)
+        let reply = try await self.send(
+            requests, decryptions: call.decryptions, to: call.node, on: loop,
+            by: call.progress.deadline, progress: call.progress)
+        let bodies = reply.body.divided(into: reply.heads.map { $0.sealedBytes })
+        return requests.indices.map {
+            Answer(head: reply.heads[$0], body: bodies[$0], plain: reply.plain[$0])
         }
-        // A system call can't be interrupted, so it runs in a task that a hedge can leave behind.
-        let result = OneShot<[(ReadChunkResponse, [UInt8])]>()
-        let task = loop.spawn { result.send(await read(requests)) }
-        guard let found = await result.receive(on: loop, by: deadline) else {
-            task.cancel()
-            throw Task.isCancelled
-                ? CallError.cancelled(mayHaveRun: true) : .deadlineExceeded(mayHaveRun: true)
-        }
-        return (found.map { $0.0 }, found.map { $0.1 })
-    }
-
-    /// Returns how to read a store without a call, if it is in this process.
-    func localRead(of node: NodeID) -> ObjectAccess.LocalRead? {
-        node == self.cluster.node ? self.localStore.withLock({ $0 }).read : nil
     }
 
     private func ranked(
@@ -478,10 +455,4 @@ final class ChunkReader: Sendable {
         }
         return ChunkRead.ranked(standings)
     }
-}
-
-/// The store in this process, if there is one.
-struct LocalStore {
-    var read: ObjectAccess.LocalRead?
-    var readCached: ObjectAccess.CachedRead?
 }

@@ -327,8 +327,9 @@ package struct BodyWriter: Sendable {
     ) async throws -> [UInt8] {
         let key = FrameSealing.key(of: chunk.name, bucketKey: bucket.key)
         guard let layout = SealedLayout(plainBytes: Int(chunk.plainLength)),
-            let request = FrameRequest(0..<layout.frameCount, of: chunk, key: key)
+            var request = FrameRequest(0..<layout.frameCount, of: chunk, key: key)
         else { throw AccessError.broken("chunk \(chunk.name) is empty") }
+        request.needsSealed = false
         let slot = bucket.bucket.name.slot
         return try await self.chunkReader.read(request, in: slot, on: loop, deadline: deadline)
             .plain

@@ -247,11 +247,11 @@ struct FrameReadTests {
         let world = try AccessWorld()
         let body = someBytes(24 * AccessWorld.chunkBytes)
         let reads = Atomic(0)
-        world.access.useLocalStore { requests in
+        world.access.useLocalStore { requests, _ in
             reads.add(1, ordering: .relaxed)
             await world.loop.spawn { try? await world.loop.sleep(for: .seconds(seconds)) }
                 .finished()
-            return requests.map { _ in (ReadChunkResponse.missing, [UInt8]()) }
+            return requests.map { _ in LocalReadResult(.missing) }
         }
         world.run {
             _ = try await world.put("k", body)
