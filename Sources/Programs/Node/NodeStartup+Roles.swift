@@ -87,8 +87,10 @@ extension NodeStartup {
             absenceTimeout: self.options.placement.storeTimeout)
         let disks: DiskSet
         do {
+            // Chunks from other nodes arrive on the bulk loops, and Raft's has enough to do.
             disks = try await DiskSet(
-                settings, in: self.environment, loop: self.loop, stores: self.stores,
+                settings, in: self.environment, loop: self.environment.loopRoles.bulk[0],
+                stores: self.stores,
                 registry: self.registry, logger: self.logger.component("store"),
                 clock: { clock.time })
         } catch { throw NodeError.store("\(error)") }
