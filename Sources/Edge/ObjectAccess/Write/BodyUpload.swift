@@ -91,6 +91,12 @@ struct BodyUpload {
     private mutating func sendChunks(
         _ first: BodyIntake.Arrived, _ source: any BodySource
     ) async throws {
+        // A lone chunk has nothing to overlap with, and so needs no task.
+        if first.isLast {
+            let (position, chunk) = try await self.prepare(first, at: 0)()
+            self.chunks.stored(chunk, at: position)
+            return try await self.awaitDigests()
+        }
         var failure: (any Error)?
         // A chunk that is read but not yet sealed. It still holds its reservation.
         var waiting: BodyIntake.Arrived? = first
@@ -108,7 +114,8 @@ struct BodyUpload {
                 waiting = nil
                 do {
                     try await self.writeFullRow(before: arrived)
-                    self.start(arrived, at: position, in: &group)
+                    let work = self.prepare(arrived, at: position)
+                    group.addTask { try await work() }
                     inFlight += 1
                     position += 1
                     if arrived.isLast { break }
@@ -137,12 +144,11 @@ struct BodyUpload {
         }
     }
 
-    /// Starts a task that hashes, seals and stores a chunk. It never waits for the client, so the
-    /// chunk's memory is released even if the next one stalls.
-    private mutating func start(
-        _ arrived: BodyIntake.Arrived, at position: Int,
-        in group: inout ThrowingTaskGroup<Sent, any Error>
-    ) {
+    /// Returns the work that hashes, seals and stores a chunk, which must run exactly once. It
+    /// never waits for the client, so the chunk's memory is released even if the next one stalls.
+    private mutating func prepare(
+        _ arrived: BodyIntake.Arrived, at position: Int
+    ) -> @Sendable () async throws -> Sent {
         invariant(self.pendingDigests == nil, "chunks are hashed in order")
         let (writer, loop, target) = (self.writer, self.loop, self.destination)
         let name = writer.cluster.makeChunkName()
@@ -152,10 +158,9 @@ struct BodyUpload {
         if self.digests.isAtEndOfBlock { self.blockChunks?.removeAll() }
         self.blockChunks?.append(name)
         let names = self.blockChunks ?? []
-        group.addTask {
+        return {
             defer { writer.budget.release(arrived.permit) }
-            // Off the event loop, because this takes milliseconds.
-            let (sealed, after) = await writer.environment.blocking(.compute) {
+            let (sealed, after) = await writer.sealing(arrived.plainBytes) {
                 () -> (SealedChunk, BodyDigests) in
                 var plain = arrived.draft.take()
                 var digests = before

@@ -340,7 +340,7 @@ package struct BodyWriter: Sendable {
     ) async throws -> StoredChunk {
         let name = self.cluster.makeChunkName()
         let (key, isCompressing) = (bucket.key, self.settings.isCompressing)
-        let sealed = await self.environment.blocking(.compute) {
+        let sealed = await self.sealing(plain.count) {
             SealedChunk(plain, name: name, bucketKey: key, isCompressing: isCompressing)
         }
         // The transfer before this one may have taken longer than the request had.
@@ -350,6 +350,15 @@ package struct BodyWriter: Sendable {
     }
 
     // MARK: Chunks
+
+    /// Runs work that hashes and seals so many bytes. One frame isn't worth two thread switches, so
+    /// it stays on the loop, where the tenant pays for it too. More would delay other clients.
+    func sealing<Value: Sendable>(
+        _ plainBytes: Int, _ work: @escaping @Sendable () -> Value
+    ) async -> Value {
+        guard plainBytes > SealedLayout.frameBytes else { return work() }
+        return await self.environment.blocking(.compute, work)
+    }
 
     /// Sends a sealed chunk to its stores.
     func store(

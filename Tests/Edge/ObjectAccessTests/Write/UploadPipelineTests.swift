@@ -64,6 +64,17 @@ struct UploadPipelineTests {
         }
     }
 
+    @Test(arguments: [9_000, 65_536, 65_537])
+    func `only a chunk of several frames waits for a compute thread`(size: Int) throws {
+        let world = try AccessWorld()
+        world.node.durations.lanes[.compute] = .seconds(2)
+        world.run {
+            let began = world.loop.now
+            _ = try await world.put("k", someBytes(size))
+            expectEqual(world.loop.now - began >= .seconds(2), size > FrameCodec.frameBytes)
+        }
+    }
+
     @Test func `a chunk is stored and released while the next one stalls`() throws {
         let world = try AccessWorld()
         world.run {
