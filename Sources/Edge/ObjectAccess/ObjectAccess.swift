@@ -97,10 +97,17 @@ package final class ObjectAccess: ObjectStore {
         @Sendable ([LocalReadRequest], any EventLoop) async -> [LocalReadResult]
     /// Offers frames in that store's page cache to a reader, without blocking.
     package typealias CachedRead = @Sendable (ReadChunkRequest, StoredFrames.Reader) -> [UInt8]?
+    /// Starts storing chunks there, and delivers an answer for each.
+    package typealias LocalPut =
+        @Sendable ([PutChunkRequest], [[[UInt8]]]) -> OneShot<[PutChunkResponse]>
 
-    /// Reads this node's own copies without a call from now on.
-    package func useLocalStore(_ read: @escaping LocalRead, cached: CachedRead? = nil) {
-        self.chunkReader.localStore.withLock { $0 = LocalStore(read: read, readCached: cached) }
+    /// Reads and writes this node's own copies without a call from now on.
+    package func useLocalStore(
+        _ read: @escaping LocalRead, cached: CachedRead? = nil, put: LocalPut? = nil
+    ) {
+        let store = LocalStore(read: read, readCached: cached, put: put)
+        self.chunkReader.localStore.withLock { $0 = store }
+        self.bodies.chunkWriter.localStore.withLock { $0 = store }
     }
 
     /// The deadline for a call that starts now.

@@ -32,6 +32,16 @@ extension DiskSet {
         return await requests.indices.concurrentMap { await self.put(requests[$0], bodies[$0]) }
     }
 
+    /// Starts storing chunks that the edge in this process has sealed. The puts can't be
+    /// interrupted, so they run in a task of their own, which the caller may leave behind.
+    package func startPuts(
+        _ requests: [PutChunkRequest], _ bodies: [[[UInt8]]]
+    ) -> OneShot<[PutChunkResponse]> {
+        let answers = OneShot<[PutChunkResponse]>()
+        self.loop.spawn { answers.send(await self.put(all: requests, bodies)) }
+        return answers
+    }
+
     /// Stores a chunk on one disk, and tries the others if that one is full, busy, slow or failing.
     package func put(_ request: PutChunkRequest, _ body: [[UInt8]]) async -> PutChunkResponse {
         await self.put(request, body: .pieces(body))

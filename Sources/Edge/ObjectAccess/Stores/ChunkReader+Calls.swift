@@ -11,6 +11,7 @@ import Wire
 struct LocalStore {
     var read: ObjectAccess.LocalRead?
     var readCached: ObjectAccess.CachedRead?
+    var put: ObjectAccess.LocalPut?
 }
 
 /// Reads from one store: by a call, or directly if it is in this process.

@@ -7,7 +7,6 @@ import Placement
 import Primitives
 import Synchronization
 import Telemetry
-import Wire
 
 /// Sends chunks to stores. This is the I/O shell of the `ChunkWrite` state machine.
 ///
@@ -21,14 +20,15 @@ import Wire
 /// node 4 gets a copy. The result names 1, 2 and 4 with the layout version `.none`, which makes the
 /// group's leader repair the placement. No write succeeds with fewer than `Layout.minCopies`.
 package final class ChunkWriter: Sendable {
-    private let environment: any Environment
-    private let cluster: ClusterClient
-    private let counters: StoreCounters
+    let environment: any Environment
+    let cluster: ClusterClient
+    let counters: StoreCounters
+    let localStore = Mutex(LocalStore())
     /// The write latency of each store, per size class. With a single estimate, large chunks would
     /// hide a store that is slow with small ones, and small chunks would make every large one seem
     /// late.
     private let scores = SizeClass.allCases.map { _ in StoreScores() }
-    private let extraCopies = Mutex(ExtraCopies())
+    let extraCopies = Mutex(ExtraCopies())
     private let lastRefresh = Mutex<Instant?>(nil)
 
     /// How often a write asks again for an extra copy that it was denied.
@@ -63,7 +63,7 @@ package final class ChunkWriter: Sendable {
     package typealias Placed = (holders: [NodeID], placedBy: LayoutVersion)
     typealias Payload = (request: PutChunkRequest, sealed: [[UInt8]])
 
-    private enum SendOutcome: Sendable {
+    enum SendOutcome: Sendable {
         case stored(NodeID)
         case failed(NodeID, String)
         case full(NodeID)
@@ -75,6 +75,16 @@ package final class ChunkWriter: Sendable {
         /// What became of the copies in one call, and the positions of their writes.
         case outcomes([SendOutcome], of: [Int])
         case retry
+    }
+
+    /// The copies that go to one store together.
+    private struct Call: Sendable {
+        let node: NodeID
+        /// The positions of their writes.
+        let places: [Int]
+        let chunks: [Payload]
+        let scores: StoreScores
+        let progress: CallProgress
     }
 
     /// A write, and what its stores have answered.
@@ -133,7 +143,7 @@ package final class ChunkWriter: Sendable {
                 }
                 let node = nodes.remove(at: free.firstIndex(of: free.min() ?? 0) ?? 0)
                 let probe = CallProgress(at: self.environment.now, deadline: end)
-                let outcomes = await self.send([chunk], to: node, StoreScores(), probe)
+                let outcomes = await self.send([chunk], to: node, StoreScores(), probe, on: loop)
                 guard case .full = outcomes[0] else { return nil }
                 reasons.append("node \(node): disk full")
             }
@@ -227,17 +237,26 @@ package final class ChunkWriter: Sendable {
         _ whole: CallProgress
     ) async -> [RunningWrite] {
         let began = self.environment.now
+        // Without another store, no lateness could change anything, so there is no race to run.
+        if self.isOnlyStore(in: layout) {
+            var writes = started
+            for call in self.takeCalls(from: &writes, of: chunks, within: whole) {
+                let outcomes = await self.send(
+                    call.chunks, to: call.node, call.scores, call.progress, on: loop)
+                self.apply(outcomes, at: call.places, to: &writes)
+            }
+            _ = self.advance(&writes, in: layout, since: began)
+            return writes
+        }
         return await withTaskGroup(of: Event.self) { group -> [RunningWrite] in
             var (writes, isRetryScheduled) = (started, false)
             while writes.contains(where: { $0.isOpen }) {
-                for (node, places) in self.takeCalls(from: &writes) {
-                    let sent = places.map { chunks[writes[$0].index] }
-                    let size = sent.reduce(0) { $0 + $1.request.sealedBytes }
-                    let scores = self.scores[SizeClass(sealedBytes: size).rawValue]
-                    let progress = CallProgress(at: self.environment.now, within: whole)
-                    for place in places { writes[place].calls[node] = (progress, scores) }
+                for call in self.takeCalls(from: &writes, of: chunks, within: whole) {
+                    let (node, places, scores) = (call.node, call.places, call.scores)
                     group.addTask {
-                        .outcomes(await self.send(sent, to: node, scores, progress), of: places)
+                        .outcomes(
+                            await self.send(call.chunks, to: node, scores, call.progress, on: loop),
+                            of: places)
                     }
                     // Every call races a timer. The timer doesn't cancel the call, whose copy still
                     // counts if it arrives; it only reports the store as late.
@@ -253,15 +272,9 @@ package final class ChunkWriter: Sendable {
                 switch event {
                 case .retry: isRetryScheduled = false
                 case .outcomes(let outcomes, let places):
-                    for (place, outcome) in zip(places, outcomes) where writes[place].isOpen {
-                        let sends = self.apply(outcome, to: &writes[place])
-                        writes[place].unsent += sends
-                    }
+                    self.apply(outcomes, at: places, to: &writes)
                 }
-                var mustPoll = false
-                for place in writes.indices where writes[place].isOpen {
-                    if self.advance(&writes[place], in: layout, since: began) { mustPoll = true }
-                }
+                let mustPoll = self.advance(&writes, in: layout, since: began)
                 guard mustPoll, !isRetryScheduled, !Task.isCancelled else { continue }
                 isRetryScheduled = true
                 group.addTask {
@@ -275,8 +288,10 @@ package final class ChunkWriter: Sendable {
         }
     }
 
-    /// Groups the unsent copies by store. `places` are the positions of their writes.
-    private func takeCalls(from writes: inout [RunningWrite]) -> [(node: NodeID, places: [Int])] {
+    /// Groups the unsent copies by store.
+    private func takeCalls(
+        from writes: inout [RunningWrite], of chunks: [Payload], within whole: CallProgress
+    ) -> [Call] {
         var calls: [NodeID: [Int]] = [:]
         for place in writes.indices where writes[place].isOpen {
             for node in exchange(&writes[place].unsent, with: []) {
@@ -284,7 +299,34 @@ package final class ChunkWriter: Sendable {
                 calls[node, default: []].append(place)
             }
         }
-        return calls.sorted { $0.key < $1.key }.map { (node: $0.key, places: $0.value) }
+        return calls.sorted { $0.key < $1.key }.map { node, places -> Call in
+            let sent = places.map { chunks[writes[$0].index] }
+            let size = sent.reduce(0) { $0 + $1.request.sealedBytes }
+            let scores = self.scores[SizeClass(sealedBytes: size).rawValue]
+            let progress = CallProgress(at: self.environment.now, within: whole)
+            for place in places { writes[place].calls[node] = (progress, scores) }
+            return Call(
+                node: node, places: places, chunks: sent, scores: scores, progress: progress)
+        }
+    }
+
+    private func apply(_ outcomes: [SendOutcome], at places: [Int], to writes: inout [RunningWrite])
+    {
+        for (place, outcome) in zip(places, outcomes) where writes[place].isOpen {
+            let sends = self.apply(outcome, to: &writes[place])
+            writes[place].unsent += sends
+        }
+    }
+
+    /// Advances the open writes, and returns whether time alone can advance any of them further.
+    private func advance(_ writes: inout [RunningWrite], in layout: Layout, since began: Instant)
+        -> Bool
+    {
+        var mustPoll = false
+        for place in writes.indices where writes[place].isOpen {
+            if self.advance(&writes[place], in: layout, since: began) { mustPoll = true }
+        }
+        return mustPoll
     }
 
     /// Replaces a write's lagging stores, or ends it. Returns whether time alone can advance it.
@@ -426,45 +468,4 @@ package final class ChunkWriter: Sendable {
         }
     }
 
-    /// Makes one call, and returns the outcome for each chunk.
-    private func send(
-        _ chunks: [Payload], to node: NodeID, _ scores: StoreScores, _ progress: CallProgress
-    ) async -> [SendOutcome] {
-        let pieces: [[UInt8]] = chunks.flatMap { $0.sealed }
-        let request = PeerRequest(
-            kind: StoreCallKind.putChunks,
-            head: PutChunksRequest(chunks: chunks.map { $0.request }).encoded,
-            body: chunks.count == 1 ? pieces : [pieces.concatenated], isSealed: true,
-            progress: progress)
-        let begun = self.environment.now
-        self.extraCopies.withLock { $0.sent(to: node, at: begun) }
-        self.counters.calls.add()
-        let answers: [PutChunkResponse]
-        do {
-            let response = try await self.cluster.peers.call(
-                node, request, lane: .bulk, deadline: progress.deadline)
-            answers = try PutChunksResponse(decoding: response.head).chunks
-            guard answers.count == chunks.count else {
-                throw CallError.malformed(.invalid(field: "chunks", offset: 0))
-            }
-        } catch {
-            let outcome: SendOutcome =
-                error as? CallError == .overloaded ? .overloaded(node) : .failed(node, "\(error)")
-            return chunks.map { _ in outcome }
-        }
-        if answers.contains(.stored) {
-            let now = self.environment.now
-            scores.observe(node, now - begun, at: now)
-            self.extraCopies.withLock { $0.stored(by: node) }
-        }
-        return answers.map { answer -> SendOutcome in
-            switch answer {
-            case .stored: return .stored(node)
-            case .full: return .full(node)
-            case .overloaded: return .overloaded(node)
-            case .checksumMismatch: return .failed(node, "checksum mismatch in transit")
-            case .device(let reason): return .failed(node, "device error: \(reason)")
-            }
-        }
-    }
 }

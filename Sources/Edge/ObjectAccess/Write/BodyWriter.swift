@@ -44,7 +44,7 @@ package struct BodyWriter: Sendable {
     let budget: FairBudget
     let meter: UploadMeter
     var buckets: Buckets
-    private let chunkWriter: ChunkWriter
+    let chunkWriter: ChunkWriter
     let chunkReader: ChunkReader
 
     /// How many changes of the layout one commit can always follow, before it may fail.

@@ -108,6 +108,22 @@ extension APIClient {
         }
     }
 
+    @Test func `a node sends itself no call for a chunk`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            try await ben.awaitIndex()
+            try await ben.expect(201, "PUT content/ben/first.bin", body: bytes(9_000))
+            let metrics = ["holdfast_store_chunks_stored_total", "holdfast_peer_calls_total"]
+            let before = metrics.map { ben.total($0) }
+            for number in 0..<30 as Range<UInt64> {
+                try await ben.expect(
+                    201, "PUT content/ben/\(number).bin", body: bytes(9_000, number + 2))
+            }
+            let costs = zip(metrics, before).map { ben.total($0) - $1 }
+            // Each upload submits a command, and background work makes a few calls meanwhile.
+            expectTrue(costs[0] == 30 && costs[1] < 55, "\(costs)")
+        }
+    }
+
     @Test func `paths that don't fit into one query are split into batches`() throws {
         try APIClient.run { _, ben in
             let folder = String(repeating: String(repeating: "x", count: 250) + "/", count: 15)

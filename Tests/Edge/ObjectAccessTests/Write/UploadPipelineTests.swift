@@ -1,8 +1,10 @@
+import ChunkProtocol
 import Cryptography
 import IORuntime
 import ObjectAccess
 import Primitives
 import SimulatedRuntime
+import Synchronization
 import TestSupport
 import Testing
 
@@ -83,6 +85,23 @@ struct UploadPipelineTests {
                 expectEqual(world.access.bodies.heldBytes, 16 << 10)
             }
             _ = try await world.put("k", source)
+        }
+    }
+
+    @Test func `an upload leaves behind a local store that never answers`() throws {
+        let world = try AccessWorld()
+        let puts = Atomic(0)
+        world.access.useLocalStore(
+            { requests, _ in requests.map { _ in LocalReadResult(.missing) } },
+            put: { _, _ in
+                puts.add(1, ordering: .relaxed)
+                return OneShot()
+            })
+        world.run {
+            let began = world.loop.now
+            for number in 0..<8 { _ = try await world.put("k\(number)", someBytes(9_000)) }
+            let count = puts.load(ordering: .relaxed)
+            #expect(count > 0 && world.loop.now - began < .seconds(28))
         }
     }
 
