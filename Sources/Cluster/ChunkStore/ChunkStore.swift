@@ -124,7 +124,11 @@ package actor ChunkStore {
     }
 
     /// Like `put(_:_:)`, for a body in either form.
-    package func put(_ request: PutChunkRequest, body: ChunkBody) async -> PutChunkResponse {
+    ///
+    /// - Parameter isSealedHere: Whether this process has just computed the checksums from `body`.
+    package func put(_ request: PutChunkRequest, body: ChunkBody, isSealedHere: Bool = false) async
+        -> PutChunkResponse
+    {
         if let failure = self.failure { return .device(failure) }
         let bytes = request.sealedBytes
         // Always accept one chunk, however small the budget.
@@ -139,7 +143,8 @@ package actor ChunkStore {
             chunk: request.name, slot: request.slot, storedAt: self.clock(),
             frames: request.frames)
         self.waitingBytes += bytes
-        let answer = await self.submit(.put(SegmentWriter.NewRecord(record: record, body: body)))
+        let piece = SegmentWriter.NewRecord(record: record, body: body, isSealedHere: isSealedHere)
+        let answer = await self.submit(.put(piece))
         self.waitingBytes -= bytes
         switch answer {
         case .done:
@@ -230,7 +235,7 @@ package actor ChunkStore {
     private func writeConcurrently(
         _ jobs: [SegmentWriter.Job]
     ) async throws -> (SegmentWriter, [SegmentWriter.Written]) {
-        let (before, lane, copied) = (self.writer, self.lane, self.counters.bytesCopied)
+        let (before, lane, counters) = (self.writer, self.lane, self.counters)
         let puts = before.concurrentPuts(in: jobs)
         guard !puts.isEmpty, self.failure == nil else { return (before, []) }
         let (after, reservations) = try await lane.run {
@@ -242,7 +247,7 @@ package actor ChunkStore {
         self.counters.concurrentWrites.add(UInt64(reservations.count))
         let written = await reservations.concurrentMap(limit: SegmentWriter.concurrentWrites) {
             reservation -> SegmentWriter.Written in
-            await lane.run { () -> SegmentWriter.Written in reservation.write(copiedBytes: copied) }
+            await lane.run { () -> SegmentWriter.Written in reservation.write(counters) }
         }
         return (after, written)
     }

@@ -33,7 +33,7 @@ extension ChunkStore {
                 help: "Bytes copied to align them for direct I/O.")
             self.bytesChecksummed = registry.counter(
                 "holdfast_store_checksummed_bytes_total",
-                help: "Bytes whose checksums were verified for a client's read.")
+                help: "Bytes whose checksums were verified to write them, or to serve a read.")
             self.concurrentWrites = registry.counter(
                 "holdfast_store_concurrent_writes_total",
                 help: "Records written concurrently with others of their commit.")

@@ -165,7 +165,7 @@ extension SegmentWriter {
         guard small.count > 1 else { return [] }
         let puts = try small.filter { put in
             var piece = put.piece
-            return try piece.stage(copiedBytes: self.counters.bytesCopied) == nil
+            return try piece.stage(self.counters) == nil
                 && edit.location(of: piece.record.name) == nil
         }
         let bytes: UInt64 = puts.reduce(0) { $0 + UInt64($1.piece.record.recordBytes) }

@@ -21,9 +21,9 @@ extension SegmentWriter {
         let location: ChunkIndex.Location
 
         /// Verifies and writes the record, without syncing. Blocking.
-        func write(copiedBytes: Counter) -> Written {
+        func write(_ counters: ChunkStore.Counters) -> Written {
             var piece = self.piece
-            if let bad = piece.stage(copiedBytes: copiedBytes) {
+            if let bad = piece.stage(counters) {
                 return Written(reservation: self, answer: .checksumMismatch(frame: UInt16(bad)))
             }
             do throws(FileError) { try piece.write(to: self.file, at: self.location) } catch {

@@ -38,6 +38,9 @@ struct SegmentWriter: Sendable {
     struct NewRecord: Sendable {
         let record: SegmentFormat.Record
         var body: ChunkBody
+        /// Whether this process has just computed the checksums from this very memory, so that
+        /// verifying them would only repeat that.
+        var isSealedHere = false
     }
 
     enum Job: Sendable {
@@ -210,7 +213,7 @@ extension SegmentWriter.Result {
     ) throws -> SegmentWriter.Answer {
         var piece = piece
         let record = piece.record
-        if let bad = piece.stage(copiedBytes: self.writer.counters.bytesCopied) {
+        if let bad = piece.stage(self.writer.counters) {
             return .checksumMismatch(frame: UInt16(bad))
         }
         let known = try edit.location(of: record.name)
@@ -314,7 +317,7 @@ extension SegmentWriter.Result {
             guard location?.position == position else { continue }
             // A record with a corrupt frame is moved as it is, so that it stays detectable.
             var staged = piece
-            _ = staged.stage(copiedBytes: self.writer.counters.bytesCopied)
+            _ = staged.stage(self.writer.counters)
             let purpose: SegmentWriter.Purpose = self.writer.files.hasHoles ? .chunk : .compaction
             let answer = try self.write(staged, replacing: location, for: purpose, &edit, &space)
             guard answer == .done else { return answer }

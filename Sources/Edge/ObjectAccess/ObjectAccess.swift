@@ -99,7 +99,7 @@ package final class ObjectAccess: ObjectStore {
     package typealias CachedRead = @Sendable (ReadChunkRequest, StoredFrames.Reader) -> [UInt8]?
     /// Starts storing chunks there, and delivers an answer for each.
     package typealias LocalPut =
-        @Sendable ([PutChunkRequest], [[[UInt8]]]) -> OneShot<[PutChunkResponse]>
+        @Sendable ([PutChunkRequest], [ChunkBody]) -> OneShot<[PutChunkResponse]>
 
     /// Reads and writes this node's own copies without a call from now on.
     package func useLocalStore(

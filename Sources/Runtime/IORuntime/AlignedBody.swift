@@ -3,8 +3,8 @@ import Synchronization
 
 /// Memory for a body that will be written with direct I/O, between a header and padding.
 ///
-/// `@unchecked Sendable`: its creator fills `bytes` before sharing it, and then only the first
-/// `write` changes anything, namely the header.
+/// `@unchecked Sendable`: its creator fills and shortens `bytes` before sharing it, and then only
+/// the first `write` changes anything, namely the header.
 public final class AlignedBody: @unchecked Sendable, Equatable {
     /// From this size on, a body gets huge pages, which reach a disk in far fewer requests.
     private static let hugePageBytes = 2 << 20
@@ -15,10 +15,10 @@ public final class AlignedBody: @unchecked Sendable, Equatable {
     }
 
     /// The body. It holds the bytes of earlier requests until its creator has filled all of it.
-    public let bytes: UnsafeMutableRawBufferPointer
+    public private(set) var bytes: UnsafeMutableRawBufferPointer
     private let headroomBytes: Int
     /// The header, the body and the padding.
-    private let blocks: UnsafeMutableRawBufferPointer
+    private var blocks: UnsafeMutableRawBufferPointer
     private let memory: Memory
     private let hasHeader = Atomic(false)
 
@@ -38,11 +38,21 @@ public final class AlignedBody: @unchecked Sendable, Equatable {
             blocks = UnsafeMutableRawBufferPointer(start: base + skipped, count: count)
             self.memory = .heap(base)
         }
-        UnsafeMutableRawBufferPointer(rebasing: blocks[end...])
-            .initializeMemory(as: UInt8.self, repeating: 0)
         self.bytes = UnsafeMutableRawBufferPointer(rebasing: blocks[headroomBytes..<end])
         self.headroomBytes = headroomBytes
         self.blocks = blocks
+        self.shorten(to: sizeBytes)
+    }
+
+    /// Ends the body after so many bytes, and zeroes the padding behind them.
+    public func shorten(to sizeBytes: Int) {
+        invariant(sizeBytes <= self.bytes.count, "a body doesn't grow")
+        let (block, end) = (AlignedBuffer.alignmentBytes, self.headroomBytes + sizeBytes)
+        let count = (end + block - 1) / block * block
+        self.bytes = UnsafeMutableRawBufferPointer(rebasing: self.bytes[..<sizeBytes])
+        self.blocks = UnsafeMutableRawBufferPointer(rebasing: self.blocks[..<count])
+        UnsafeMutableRawBufferPointer(rebasing: self.blocks[end...])
+            .initializeMemory(as: UInt8.self, repeating: 0)
     }
 
     deinit {

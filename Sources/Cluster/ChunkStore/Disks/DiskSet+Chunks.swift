@@ -28,17 +28,26 @@ extension DiskSet {
     package func put(
         all requests: [PutChunkRequest], _ bodies: [[[UInt8]]]
     ) async -> [PutChunkResponse] {
-        if requests.count == 1 { return [await self.put(requests[0], bodies[0])] }
-        return await requests.indices.concurrentMap { await self.put(requests[$0], bodies[$0]) }
+        await self.put(all: requests, bodies.map { .pieces($0) }, isSealedHere: false)
+    }
+
+    private func put(
+        all requests: [PutChunkRequest], _ bodies: [ChunkBody], isSealedHere: Bool
+    ) async -> [PutChunkResponse] {
+        let put: @Sendable (Int) async -> PutChunkResponse = {
+            await self.put(requests[$0], body: bodies[$0], isSealedHere: isSealedHere)
+        }
+        if requests.count == 1 { return [await put(0)] }
+        return await requests.indices.concurrentMap(put)
     }
 
     /// Starts storing chunks that the edge in this process has sealed. The puts can't be
     /// interrupted, so they run in a task of their own, which the caller may leave behind.
     package func startPuts(
-        _ requests: [PutChunkRequest], _ bodies: [[[UInt8]]]
+        _ requests: [PutChunkRequest], _ bodies: [ChunkBody]
     ) -> OneShot<[PutChunkResponse]> {
         let answers = OneShot<[PutChunkResponse]>()
-        self.loop.spawn { answers.send(await self.put(all: requests, bodies)) }
+        self.loop.spawn { answers.send(await self.put(all: requests, bodies, isSealedHere: true)) }
         return answers
     }
 
@@ -47,8 +56,10 @@ extension DiskSet {
         await self.put(request, body: .pieces(body))
     }
 
-    /// Like `put(_:_:)`, for a body in either form.
-    package func put(_ request: PutChunkRequest, body: ChunkBody) async -> PutChunkResponse {
+    /// Like `put(_:_:)`, for a body in either form. See `ChunkStore.put` for `isSealedHere`.
+    package func put(_ request: PutChunkRequest, body: ChunkBody, isSealedHere: Bool = false) async
+        -> PutChunkResponse
+    {
         self.state.withLock { state in
             let others = state.puts[request.name]?.count ?? 0
             state.puts[request.name] = (others + 1, others > 0)
@@ -83,7 +94,8 @@ extension DiskSet {
             defer { disk.state.withLock { $0.puts -= 1 } }
             guard isAccepted,
                 let answer = await disk.run(
-                    leavesOnStall: hasAlternative, { await $0.put(request, body: body) })
+                    leavesOnStall: hasAlternative,
+                    { await $0.put(request, body: body, isSealedHere: isSealedHere) })
             else {
                 left.append(disk)
                 continue

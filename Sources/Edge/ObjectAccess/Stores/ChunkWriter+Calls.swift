@@ -10,6 +10,10 @@ import Wire
 
 /// Sends chunks to one store: by a call, or directly if it is in this process.
 extension ChunkWriter {
+    /// Whether chunks should be sealed into their records. A call can send only arrays, so with
+    /// other stores, that would merely move the copy from the disk's thread to the loop.
+    var prefersAlignedBodies: Bool { self.cluster.layout.map(self.isOnlyStore(in:)) ?? false }
+
     /// Returns whether the store in this process is the only one that a layout has.
     func isOnlyStore(in layout: Layout) -> Bool {
         layout.nodes.count == 1 && self.localPut(to: layout.nodes[0].id) != nil
@@ -54,10 +58,10 @@ extension ChunkWriter {
     ) async throws -> [PutChunkResponse] {
         let requests = chunks.map { $0.request }
         if let put = self.localPut(to: node) {
-            return try await put(requests, chunks.map { $0.sealed })
+            return try await put(requests, chunks.map { $0.body })
                 .localAnswer(on: loop, by: progress.deadline)
         }
-        let pieces: [[UInt8]] = chunks.flatMap { $0.sealed }
+        let pieces: [[UInt8]] = chunks.flatMap { $0.body.pieces }
         let request = PeerRequest(
             kind: StoreCallKind.putChunks, head: PutChunksRequest(chunks: requests).encoded,
             body: chunks.count == 1 ? pieces : [pieces.concatenated], isSealed: true,

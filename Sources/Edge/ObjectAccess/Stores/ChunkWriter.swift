@@ -61,7 +61,7 @@ package final class ChunkWriter: Sendable {
 
     /// The holders of a chunk, and the layout version, or `.none` if a home has no copy yet.
     package typealias Placed = (holders: [NodeID], placedBy: LayoutVersion)
-    typealias Payload = (request: PutChunkRequest, sealed: [[UInt8]])
+    typealias Payload = (request: PutChunkRequest, body: ChunkBody)
 
     enum SendOutcome: Sendable {
         case stored(NodeID)
@@ -118,7 +118,7 @@ package final class ChunkWriter: Sendable {
     package func store(
         _ chunk: PutChunkRequest, _ sealed: [[UInt8]], on loop: any EventLoop, deadline: Instant
     ) async throws -> Placed {
-        try await self.store(all: [(chunk, sealed)], on: loop, deadline: deadline)[0].get()
+        try await self.store(all: [(chunk, .pieces(sealed))], on: loop, deadline: deadline)[0].get()
     }
 
     /// Does the same for chunks that fit into a `PutChunksRequest`, each with its own result.

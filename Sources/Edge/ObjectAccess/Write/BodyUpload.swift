@@ -153,6 +153,7 @@ struct BodyUpload {
         let (writer, loop, target) = (self.writer, self.loop, self.destination)
         let name = writer.cluster.makeChunkName()
         let (key, isCompressing) = (self.bucket.key, writer.settings.isCompressing)
+        let isAligned = writer.chunkWriter.prefersAlignedBodies
         let (before, pending) = (self.digests, OneShot<BodyDigests>())
         self.pendingDigests = pending
         if self.digests.isAtEndOfBlock { self.blockChunks?.removeAll() }
@@ -164,7 +165,9 @@ struct BodyUpload {
                 () -> (SealedChunk, BodyDigests) in
                 var plain = arrived.draft.take()
                 var digests = before
-                let chunk = plain.seal(name, bucketKey: key, isCompressing: isCompressing) {
+                let chunk = plain.seal(
+                    name, bucketKey: key, isCompressing: isCompressing, isAligned: isAligned
+                ) {
                     digests.update($0)
                 }
                 return (chunk, digests)

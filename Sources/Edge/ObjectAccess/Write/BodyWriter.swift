@@ -375,7 +375,7 @@ package struct BodyWriter: Sendable {
         // would make the chunk seem further from deletion as an orphan than it is.
         let (since, sealed) = (loop.now, self.cluster.clock.time)
         let payloads = chunks.map { chunk -> ChunkWriter.Payload in
-            (PutChunkRequest(name: chunk.name, slot: slot, frames: chunk.frames), chunk.sealed)
+            (PutChunkRequest(name: chunk.name, slot: slot, frames: chunk.frames), chunk.body)
         }
         let results = await self.chunkWriter.store(all: payloads, on: loop, deadline: deadline)
         return zip(chunks, results).map { chunk, result in

@@ -1,5 +1,6 @@
 import ChunkProtocol
 import Cryptography
+import IORuntime
 import Primitives
 
 /// The plaintext of a chunk that is still arriving. One read can fill a whole buffer. Sealing
@@ -89,9 +90,11 @@ package struct ChunkDraft: Sendable {
 
     /// Seals all frames. Leaves an empty draft.
     ///
-    /// - Parameter hash: Gets each frame's plaintext, while that is in the processor's cache.
+    /// - Parameters:
+    ///   - isAligned: Whether to seal a large chunk into its record, for the store in this process.
+    ///   - hash: Gets each frame's plaintext, while that is in the processor's cache.
     package mutating func seal(
-        _ name: ChunkName, bucketKey: SymmetricKey, isCompressing: Bool,
+        _ name: ChunkName, bucketKey: SymmetricKey, isCompressing: Bool, isAligned: Bool = false,
         hash: (UnsafeRawBufferPointer) -> Void = { _ in }
     ) -> SealedChunk {
         guard let layout = SealedLayout(plainBytes: self.plainBytes) else {
@@ -100,18 +103,42 @@ package struct ChunkDraft: Sendable {
         var sealer = FrameSealer(
             codec: FrameCodec(chunk: name, bucketKey: bucketKey),
             compressor: FrameCompressor(isEnabled: isCompressing), frameCount: layout.frameCount)
+        let plainBytes = self.plainBytes
+        let body =
+            isAligned && plainBytes >= ChunkBody.minDirectBytes
+            ? self.sealIntoRecord(&sealer, hash) : self.sealIntoPieces(&sealer, hash)
+        self = ChunkDraft()
+        return SealedChunk(name: name, plainBytes: plainBytes, body: body, frames: sealer.frames)
+    }
+
+    private mutating func sealIntoPieces(
+        _ sealer: inout FrameSealer, _ hash: (UnsafeRawBufferPointer) -> Void
+    ) -> ChunkBody {
         // Each buffer is freed before the next is sealed, or the chunk would be in memory twice.
         for index in self.pieces.indices {
             self.pieces[index] = sealer.seal(self.pieces[index][...], hash)
         }
-        var pieces = self.pieces
-        if self.currentBytes > 0 {
-            pieces.append(sealer.seal(self.current[..<self.currentBytes], hash))
+        guard self.currentBytes > 0 else { return .pieces(self.pieces) }
+        return .pieces(self.pieces + [sealer.seal(self.current[..<self.currentBytes], hash)])
+    }
+
+    private mutating func sealIntoRecord(
+        _ sealer: inout FrameSealer, _ hash: (UnsafeRawBufferPointer) -> Void
+    ) -> ChunkBody {
+        let record = AlignedBody(
+            headroomBytes: SegmentFormat.headerBytes(frameCount: sealer.frameCount),
+            sizeBytes: FrameSealer.capacity(for: self.plainBytes))
+        var end = 0
+        func append(_ piece: ArraySlice<UInt8>) {
+            let free = UnsafeMutableRawBufferPointer(rebasing: record.bytes[end...])
+            end += piece.withUnsafeBytes { sealer.seal($0, into: free, hash) }
         }
-        let plainBytes = self.plainBytes
-        self = ChunkDraft()
-        return SealedChunk(
-            name: name, plainBytes: plainBytes, sealed: pieces, frames: sealer.frames)
+        for index in self.pieces.indices { append(exchange(&self.pieces[index], with: [])[...]) }
+        append(self.current[..<self.currentBytes])
+        record.shorten(to: end)
+        // What has compressed this well goes through the page cache, where its readers find it.
+        let body = ChunkBody.aligned(record)
+        return end < ChunkBody.minDirectBytes ? .pieces(body.pieces) : body
     }
 }
 
@@ -138,7 +165,8 @@ private struct FrameSealer {
         }
     }
 
-    private mutating func seal(
+    /// Seals the chunk's next piece into the start of a buffer, and returns its sealed size.
+    mutating func seal(
         _ piece: UnsafeRawBufferPointer, into sealed: UnsafeMutableRawBufferPointer,
         _ hash: (UnsafeRawBufferPointer) -> Void
     ) -> Int {

@@ -1,15 +1,17 @@
 import ChunkProtocol
 import Cryptography
+import IORuntime
 import Primitives
 
 /// A chunk in its stored form. It is sealed once, so every copy and every retry is identical.
 @Memberwise package struct SealedChunk: Sendable {
     package let name: ChunkName
     package let plainBytes: Int
-    /// The sealed frames in order, in buffers of whole frames.
-    package let sealed: [[UInt8]]
+    package let body: ChunkBody
     package let frames: [SealedFrame]
 
+    /// The sealed frames in order, in buffers of whole frames.
+    package var sealed: [[UInt8]] { self.body.pieces }
     package var sealedBytes: Int { self.frames.sealedBytes }
 
     /// The number of bytes saved by compression.

@@ -124,6 +124,22 @@ extension APIClient {
         }
     }
 
+    @Test func `a single node neither copies a chunk nor checksums it again`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let zeros = [UInt8](repeating: 0, count: 65_536)
+            // The last two are shortened by compression, one to less than a direct write.
+            let bodies: [[UInt8]] = [
+                bytes(9_000), bytes(1_000_000), zeros + bytes(190_000), zeros + zeros,
+            ]
+            for (number, body) in bodies.enumerated() {
+                try await ben.expect(201, "PUT content/ben/\(number).bin", body: body)
+                expectTrue(try await ben.get("content/ben/\(number).bin").body == body)
+            }
+            expectEqual(ben.total("holdfast_store_copied_bytes_total"), 0)
+            expectEqual(ben.total("holdfast_store_checksummed_bytes_total"), 0)
+        }
+    }
+
     @Test func `paths that don't fit into one query are split into batches`() throws {
         try APIClient.run { _, ben in
             let folder = String(repeating: String(repeating: "x", count: 250) + "/", count: 15)

@@ -3,23 +3,7 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// The encrypted frames of a chunk that is to be stored.
-package enum ChunkBody: Sendable {
-    case pieces([[UInt8]])
-    /// Frames that already lie where their record needs them, and so are written without a copy.
-    case aligned(AlignedBody)
-
-    /// The frames as arrays, for which an aligned body is copied.
-    package var pieces: [[UInt8]] {
-        switch self {
-        case .pieces(let pieces): pieces
-        case .aligned(let body): withExtendedLifetime(body) { [[UInt8](body.bytes)] }
-        }
-    }
-
-    /// Smaller records go through the page cache, which coalesces them until the sync.
-    static let minDirectBytes = 128 << 10
-
+extension ChunkBody {
     /// Returns the headroom of a chunk's `AlignedBody`, or `nil` if it is too small for one.
     package static func headroomBytes(for request: PutChunkRequest) -> Int? {
         guard request.sealedBytes >= Self.minDirectBytes else { return nil }
@@ -34,21 +18,29 @@ extension SegmentWriter.NewRecord {
     ///
     /// - Returns: The index of the first frame with a wrong checksum, the frame count if the body
     ///   has extra bytes, or `nil` on success.
-    mutating func stage(copiedBytes: Counter) -> Int? {
+    mutating func stage(_ counters: ChunkStore.Counters) -> Int? {
+        let isVerified = self.isSealedHere && self.body.sizeBytes == self.record.sealedBytes
+        if !isVerified { counters.bytesChecksummed.add(UInt64(self.record.sealedBytes)) }
         switch self.body {
-        case .aligned(let aligned): return self.firstMismatch(in: aligned) { _ in true }
+        case .aligned(let aligned):
+            return isVerified ? nil : self.firstMismatch(in: aligned) { _ in true }
         case .pieces(let pieces):
             guard self.usesDirectIO else {
-                return FrameChecksums.firstMismatch(in: pieces, self.record.frames)
+                return isVerified
+                    ? nil : FrameChecksums.firstMismatch(in: pieces, self.record.frames)
             }
             let aligned = AlignedBody(
                 headroomBytes: self.record.headerBytes, sizeBytes: self.record.sealedBytes)
             var source = GatheredBytes(pieces)
-            if let bad = self.firstMismatch(in: aligned, filling: { source.copyNext(into: $0) }) {
+            if isVerified {
+                _ = source.copyNext(into: aligned.bytes)
+            } else if let bad = self.firstMismatch(
+                in: aligned, filling: { source.copyNext(into: $0) })
+            {
                 return bad
             }
             guard source.remainingBytes == 0 else { return self.record.frames.count }
-            copiedBytes.add(UInt64(self.record.sealedBytes))
+            counters.bytesCopied.add(UInt64(self.record.sealedBytes))
             self.body = .aligned(aligned)
             return nil
         }
