@@ -38,6 +38,9 @@ struct SegmentWriter: Sendable {
     struct NewRecord: Sendable {
         let record: SegmentFormat.Record
         var body: ChunkBody
+        /// Whether this process has just computed the checksums from this very memory, so that
+        /// verifying them would only repeat that.
+        var isSealedHere = false
     }
 
     enum Job: Sendable {
@@ -109,6 +112,9 @@ struct SegmentWriter: Sendable {
         for one in self.files.isReadOnly ? [] : written {
             try result.writer.settle(one, &edit)
             settled[one.reservation.job] = one.answer
+        }
+        for job in try result.writer.appendSmallPuts(of: group, &edit, &space, &result.syncs) {
+            settled[job] = .done
         }
         for (number, job) in group.enumerated() {
             let answer = try settled[number] ?? result.perform(job, &edit, &space)
@@ -207,12 +213,12 @@ extension SegmentWriter.Result {
     ) throws -> SegmentWriter.Answer {
         var piece = piece
         let record = piece.record
-        if let bad = piece.stage(copiedBytes: self.writer.counters.bytesCopied) {
+        if let bad = piece.stage(self.writer.counters) {
             return .checksumMismatch(frame: UInt16(bad))
         }
         let known = try edit.location(of: record.name)
         if let known, let answer = self.answer(again: record, at: known) { return answer }
-        return try self.write(piece, for: .chunk, &edit, &space)
+        return try self.write(piece, replacing: known, for: .chunk, &edit, &space)
     }
 
     /// Answers a put of a chunk that is already indexed, or returns `nil` if the existing copy is
@@ -239,8 +245,8 @@ extension SegmentWriter.Result {
 
     /// Appends a chunk's record and makes it the live one.
     private mutating func write(
-        _ piece: SegmentWriter.NewRecord, for purpose: SegmentWriter.Purpose,
-        _ edit: inout IndexEdit,
+        _ piece: SegmentWriter.NewRecord, replacing known: ChunkIndex.Location?,
+        for purpose: SegmentWriter.Purpose, _ edit: inout IndexEdit,
         _ space: inout SegmentWriter.FreeSpace
     ) throws -> SegmentWriter.Answer {
         let bytes = UInt64(piece.record.recordBytes)
@@ -251,7 +257,7 @@ extension SegmentWriter.Result {
         do throws(FileError) { location = try self.writer.append(piece) } catch {
             return SegmentWriter.Answer(error)
         }
-        try edit.insert(piece.record.name, at: location)
+        try edit.insert(piece.record.name, at: location, replacing: known)
         return .done
     }
 
@@ -311,9 +317,9 @@ extension SegmentWriter.Result {
             guard location?.position == position else { continue }
             // A record with a corrupt frame is moved as it is, so that it stays detectable.
             var staged = piece
-            _ = staged.stage(copiedBytes: self.writer.counters.bytesCopied)
+            _ = staged.stage(self.writer.counters)
             let purpose: SegmentWriter.Purpose = self.writer.files.hasHoles ? .chunk : .compaction
-            let answer = try self.write(staged, for: purpose, &edit, &space)
+            let answer = try self.write(staged, replacing: location, for: purpose, &edit, &space)
             guard answer == .done else { return answer }
         }
         for tombstones in batch.tombstones {

@@ -44,7 +44,7 @@ package struct BodyWriter: Sendable {
     let budget: FairBudget
     let meter: UploadMeter
     var buckets: Buckets
-    private let chunkWriter: ChunkWriter
+    let chunkWriter: ChunkWriter
     let chunkReader: ChunkReader
 
     /// How many changes of the layout one commit can always follow, before it may fail.
@@ -327,8 +327,9 @@ package struct BodyWriter: Sendable {
     ) async throws -> [UInt8] {
         let key = FrameSealing.key(of: chunk.name, bucketKey: bucket.key)
         guard let layout = SealedLayout(plainBytes: Int(chunk.plainLength)),
-            let request = FrameRequest(0..<layout.frameCount, of: chunk, key: key)
+            var request = FrameRequest(0..<layout.frameCount, of: chunk, key: key)
         else { throw AccessError.broken("chunk \(chunk.name) is empty") }
+        request.needsSealed = false
         let slot = bucket.bucket.name.slot
         return try await self.chunkReader.read(request, in: slot, on: loop, deadline: deadline)
             .plain
@@ -339,7 +340,7 @@ package struct BodyWriter: Sendable {
     ) async throws -> StoredChunk {
         let name = self.cluster.makeChunkName()
         let (key, isCompressing) = (bucket.key, self.settings.isCompressing)
-        let sealed = await self.environment.blocking(.compute) {
+        let sealed = await self.sealing(plain.count) {
             SealedChunk(plain, name: name, bucketKey: key, isCompressing: isCompressing)
         }
         // The transfer before this one may have taken longer than the request had.
@@ -349,6 +350,15 @@ package struct BodyWriter: Sendable {
     }
 
     // MARK: Chunks
+
+    /// Runs work that hashes and seals so many bytes. One frame isn't worth two thread switches, so
+    /// it stays on the loop, where the tenant pays for it too. More would delay other clients.
+    func sealing<Value: Sendable>(
+        _ plainBytes: Int, _ work: @escaping @Sendable () -> Value
+    ) async -> Value {
+        guard plainBytes > SealedLayout.frameBytes else { return work() }
+        return await self.environment.blocking(.compute, work)
+    }
 
     /// Sends a sealed chunk to its stores.
     func store(
@@ -365,7 +375,7 @@ package struct BodyWriter: Sendable {
         // would make the chunk seem further from deletion as an orphan than it is.
         let (since, sealed) = (loop.now, self.cluster.clock.time)
         let payloads = chunks.map { chunk -> ChunkWriter.Payload in
-            (PutChunkRequest(name: chunk.name, slot: slot, frames: chunk.frames), chunk.sealed)
+            (PutChunkRequest(name: chunk.name, slot: slot, frames: chunk.frames), chunk.body)
         }
         let results = await self.chunkWriter.store(all: payloads, on: loop, deadline: deadline)
         return zip(chunks, results).map { chunk, result in

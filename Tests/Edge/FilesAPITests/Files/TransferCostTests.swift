@@ -108,6 +108,38 @@ extension APIClient {
         }
     }
 
+    @Test func `a node sends itself no call for a chunk`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            try await ben.awaitIndex()
+            try await ben.expect(201, "PUT content/ben/first.bin", body: bytes(9_000))
+            let metrics = ["holdfast_store_chunks_stored_total", "holdfast_peer_calls_total"]
+            let before = metrics.map { ben.total($0) }
+            for number in 0..<30 as Range<UInt64> {
+                try await ben.expect(
+                    201, "PUT content/ben/\(number).bin", body: bytes(9_000, number + 2))
+            }
+            let costs = zip(metrics, before).map { ben.total($0) - $1 }
+            // Each upload submits a command, and background work makes a few calls meanwhile.
+            expectTrue(costs[0] == 30 && costs[1] < 55, "\(costs)")
+        }
+    }
+
+    @Test func `a single node neither copies a chunk nor checksums it again`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let zeros = [UInt8](repeating: 0, count: 65_536)
+            // The last two are shortened by compression, one to less than a direct write.
+            let bodies: [[UInt8]] = [
+                bytes(9_000), bytes(1_000_000), zeros + bytes(190_000), zeros + zeros,
+            ]
+            for (number, body) in bodies.enumerated() {
+                try await ben.expect(201, "PUT content/ben/\(number).bin", body: body)
+                expectTrue(try await ben.get("content/ben/\(number).bin").body == body)
+            }
+            expectEqual(ben.total("holdfast_store_copied_bytes_total"), 0)
+            expectEqual(ben.total("holdfast_store_checksummed_bytes_total"), 0)
+        }
+    }
+
     @Test func `paths that don't fit into one query are split into batches`() throws {
         try APIClient.run { _, ben in
             let folder = String(repeating: String(repeating: "x", count: 250) + "/", count: 15)

@@ -3,15 +3,7 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// The encrypted frames of a chunk that is to be stored.
-package enum ChunkBody: Sendable {
-    case pieces([[UInt8]])
-    /// Frames that already lie where their record needs them, and so are written without a copy.
-    case aligned(AlignedBody)
-
-    /// Smaller records go through the page cache, which coalesces them until the sync.
-    static let minDirectBytes = 128 << 10
-
+extension ChunkBody {
     /// Returns the headroom of a chunk's `AlignedBody`, or `nil` if it is too small for one.
     package static func headroomBytes(for request: PutChunkRequest) -> Int? {
         guard request.sealedBytes >= Self.minDirectBytes else { return nil }
@@ -26,21 +18,29 @@ extension SegmentWriter.NewRecord {
     ///
     /// - Returns: The index of the first frame with a wrong checksum, the frame count if the body
     ///   has extra bytes, or `nil` on success.
-    mutating func stage(copiedBytes: Counter) -> Int? {
+    mutating func stage(_ counters: ChunkStore.Counters) -> Int? {
+        let isVerified = self.isSealedHere && self.body.sizeBytes == self.record.sealedBytes
+        if !isVerified { counters.bytesChecksummed.add(UInt64(self.record.sealedBytes)) }
         switch self.body {
-        case .aligned(let aligned): return self.firstMismatch(in: aligned) { _ in true }
+        case .aligned(let aligned):
+            return isVerified ? nil : self.firstMismatch(in: aligned) { _ in true }
         case .pieces(let pieces):
             guard self.usesDirectIO else {
-                return FrameChecksums.firstMismatch(in: pieces, self.record.frames)
+                return isVerified
+                    ? nil : FrameChecksums.firstMismatch(in: pieces, self.record.frames)
             }
             let aligned = AlignedBody(
                 headroomBytes: self.record.headerBytes, sizeBytes: self.record.sealedBytes)
             var source = GatheredBytes(pieces)
-            if let bad = self.firstMismatch(in: aligned, filling: { source.copyNext(into: $0) }) {
+            if isVerified {
+                _ = source.copyNext(into: aligned.bytes)
+            } else if let bad = self.firstMismatch(
+                in: aligned, filling: { source.copyNext(into: $0) })
+            {
                 return bad
             }
             guard source.remainingBytes == 0 else { return self.record.frames.count }
-            copiedBytes.add(UInt64(self.record.sealedBytes))
+            counters.bytesCopied.add(UInt64(self.record.sealedBytes))
             self.body = .aligned(aligned)
             return nil
         }
@@ -66,37 +66,42 @@ extension SegmentWriter.NewRecord {
 
     /// Writes the record, without syncing.
     func write(to file: any File, at location: ChunkIndex.Location) throws(FileError) {
-        let offset = location.offset
-        let header = SegmentFormat.header(
-            of: self.record, segment: location.segment, offset: offset)
-        switch self.body {
-        case .aligned(let aligned): try aligned.write(after: header, to: file, at: offset)
-        case .pieces(let pieces):
-            try file.write(header, pieces: pieces, at: offset)
-            try file.startWriteback(offset..<offset + location.recordBytes)
+        guard case .aligned(let aligned) = self.body else {
+            return try file.write(adjacent: [(self, location)])
         }
+        try aligned.write(after: self.header(at: location), to: file, at: location.offset)
+    }
+
+    fileprivate func header(at location: ChunkIndex.Location) -> [UInt8] {
+        SegmentFormat.header(of: self.record, segment: location.segment, offset: location.offset)
     }
 }
 
 extension File {
-    /// Writes a header followed by a body. Small buffers are coalesced into one call; large ones
-    /// are not copied.
-    fileprivate func write(
-        _ header: [UInt8], pieces: [[UInt8]], at offset: UInt64
+    /// The size of the buffer in which records are joined, beyond which it is written and reused.
+    private static var maxJoinedBytes: Int { 4 << 20 }
+
+    /// Writes records that follow each other through the page cache, with one call if they fit into
+    /// `maxJoinedBytes`. It doesn't sync.
+    func write(
+        adjacent records: [(piece: SegmentWriter.NewRecord, location: ChunkIndex.Location)]
     ) throws(FileError) {
-        let copied = 128 << 10
-        var head = header
-        var rest = pieces[...]
-        while let piece = rest.first, head.count + piece.count <= copied {
-            head.append(contentsOf: piece)
-            rest = rest.dropFirst()
+        guard let first = records.first?.location, let last = records.last?.location else { return }
+        let range = first.offset..<last.offset + last.recordBytes
+        var (joined, start) = ([UInt8](), range.lowerBound)
+        joined.reserveCapacity(min(range.count, Self.maxJoinedBytes))
+        for (piece, location) in records {
+            if !joined.isEmpty, joined.count + Int(location.recordBytes) > Self.maxJoinedBytes {
+                try self.write(joined, at: start)
+                joined.removeAll(keepingCapacity: true)
+                start = location.offset
+            }
+            joined += repeatElement(0, count: Int(location.offset - start) - joined.count)
+            joined += piece.header(at: location)
+            for bytes in piece.body.pieces { joined += bytes }
         }
-        try self.write(head, at: offset)
-        var position = offset + UInt64(head.count)
-        for piece in rest {
-            try self.write(piece, at: position)
-            position += UInt64(piece.count)
-        }
+        try self.write(joined, at: start)
+        try self.startWriteback(range)
     }
 }
 
