@@ -186,10 +186,14 @@ struct ChangeWalk {
         let floor = includesArrivedContents ? VersionID(rawValue: 0) : since
         (self.view, self.top, self.since, self.floor) = (view, top, since, floor)
         let steps = try view.validDepth(start.lazy.map(\.folder), from: top.number)
-        self.positions =
-            steps == 0
-            ? [ChangePosition(entering: top, since: hasArrived ? floor : since)]
-            : start[..<steps].map { $0.notBefore(floor) }
+        guard steps == 0 else {
+            self.positions = start[..<steps].map { $0.notBefore(floor) }
+            return
+        }
+        // Entering a folder reads all children that changed within `CatalogLimits.changeDelay`
+        // before `since`. If its last change was a bulk upload, every idle poll would read that.
+        let first = ChangePosition(entering: top, since: hasArrived ? floor : since)
+        self.positions = top.change > first.since ? [first] : []
     }
 
     /// Examines one index row, and returns its entry if it has one.

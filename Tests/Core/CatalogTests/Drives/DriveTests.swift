@@ -193,6 +193,22 @@ import Wire
         try expectEqual(changes()?.isComplete, false)
     }
 
+    @Test func `the feed of an unchanged folder reads none of its latest files`() throws {
+        func rowsRead(afterStoring count: Int) throws -> Int {
+            let world = try DriveWorld()
+            for number in 0..<count { try world.change(world.put(path("\(number)"))) }
+            let since = unwrap(try world.item(ItemPath())).change
+            let meter = MeteredReader(over: world.group.store)
+            let changes = try ItemChangesQuery(
+                below: ItemPath(), since: since, in: world.drive, for: ada
+            ).answer(from: CatalogView(meter)).found
+            expectEqual(changes?.isComplete, true)
+            expectEqual(changes?.entries, [])
+            return meter.rowsRead
+        }
+        try expectEqual(rowsRead(afterStoring: 1), rowsRead(afterStoring: 10))
+    }
+
     @Test func `files in a batch are stored independently and audited together`()
         throws
     {
