@@ -18,7 +18,7 @@ struct ActivityPage {
     private static let tickMilliseconds: Int64 = 4
     private static let maxID = Int64(Int32.max)
 
-    private let limit: Int
+    let limit: Int
     private let isAscending: Bool
     /// The tick after which the page begins, or `nil` for the first page.
     private let since: Int64?

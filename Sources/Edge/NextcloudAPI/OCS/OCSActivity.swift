@@ -16,6 +16,9 @@ import WebDAV
     private static let defaultLimit = 50
     /// The number of pages that are read of each drive's log, most of which may be about reads.
     private static let maxPages = 20
+    /// The entries that are read at first for each wanted activity, and how much longer each
+    /// further page of the log is.
+    private static let pageFactor = 4
     /// The actions that are shown, with Nextcloud's type for each.
     private static let kinds: [AuditAction: (type: String, verb: String)] = [
         .created: ("file_created", "added"), .changed: ("file_changed", "edited"),
@@ -90,9 +93,10 @@ import WebDAV
     /// Reads the logs of those drives that the user manages, a page of each at a time.
     private func read(_ drives: [BucketName], into page: inout ActivityPage) async throws {
         let subject = self.request.subject
+        let firstLimit = min(Self.pageFactor * page.limit, ActivityPage.maxLimit)
         var queries = drives.map { drive in
             let cursor = page.end.map { AuditQuery.cursor(before: $0, in: drive) }
-            return AuditQuery(of: drive, for: subject, after: cursor, limit: ActivityPage.maxLimit)
+            return AuditQuery(of: drive, for: subject, after: cursor, limit: firstLimit)
         }
         for _ in 0..<Self.maxPages where !queries.isEmpty {
             let logs = try await self.request.userDrives.answers(to: queries)
@@ -105,9 +109,9 @@ import WebDAV
                 page.add(changes, of: query.drive)
                 guard let next = log.next else { continue }
                 if let last = log.items.last, !page.needsEntries(upTo: last.time) { continue }
+                let limit = min(Self.pageFactor * query.limit, CatalogLimits.listPage)
                 following.append(
-                    AuditQuery(
-                        of: query.drive, for: subject, after: next, limit: CatalogLimits.listPage))
+                    AuditQuery(of: query.drive, for: subject, after: next, limit: limit))
             }
             queries = following
         }
