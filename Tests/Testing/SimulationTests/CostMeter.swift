@@ -27,6 +27,8 @@ final class CostMeter: Sendable {
 
     /// The start of the names of the users who send none of the measured requests.
     static let bystander = "bystander"
+    /// The end of the kinds of work that are done for no tenant.
+    static let background = " in the background"
     /// Longer than an edge caches sessions, buckets and mounts, so that no request profits from the
     /// one before it. Also longer than two pauses of an outbox.
     private static let quietTime: Duration = .milliseconds(1_100)
@@ -54,7 +56,7 @@ final class CostMeter: Sendable {
             count = parts.count
         case .command(let tag): kind = Self.commandNames[tag] ?? "command \(tag)"
         }
-        if tenant == .system { kind += " in the background" }
+        if tenant == .system { kind += Self.background }
         if tenant.name.hasPrefix(Self.bystander) { kind += " for bystanders" }
         self.state.withLock { [kind, count] state in
             guard !state.periodic.contains(kind) else { return }
@@ -80,6 +82,9 @@ final class CostMeter: Sendable {
 
     func reset() { self.state.withLock { $0.cost = [:] } }
 
+    /// The cost since `reset`.
+    var cost: Cost { self.state.withLock { $0.cost } }
+
     /// Waits until the cluster is quiet, and returns the cost since `reset`, or `nil` if it is
     /// still busy after a minute.
     func settledCost() async -> Cost? {
@@ -89,6 +94,6 @@ final class CostMeter: Sendable {
             if count != last.count { last = (count, self.simulator.now) }
             return self.simulator.now - last.time >= Self.quietTime
         }
-        return isQuiet ? self.state.withLock { $0.cost } : nil
+        return isQuiet ? self.cost : nil
     }
 }

@@ -23,14 +23,20 @@ import Testing
 /// Sends a request for every route to a cluster of some size, and measures each.
 ///
 /// The caller is `ada`. Whatever the size, she is a member of the team `staff`, and has accepted a
-/// folder of `cleo`. All that differs belongs to the bystanders.
+/// folder of `cleo`. All that differs belongs to the bystanders, or to her `GrownDrive`.
 final class CostRun {
     struct Measurement: Sendable {
         /// The method and the path as the sample writes them, such as `GET /v1/jobs/$job`.
         let name: String
         /// The sample's file and line.
         let source: String
-        let cost: CostMeter.Cost
+        /// Like `name`, but with the query.
+        var target = ""
+        var cost: CostMeter.Cost = [:]
+        /// The size of the response. For `HEAD`, that of the response which it describes.
+        var answerBytes = 0
+        /// See `GrownDrive.takeChangedItems`. It is 0 without such a drive.
+        var changedItems = 0
     }
 
     struct Outcome: Sendable {
@@ -38,20 +44,34 @@ final class CostRun {
         /// The requests that weren't refused.
         var successes: [SampleRequest] = []
         var davOptions = SampleReply()
+
+        /// The most rows that a query or command of each kind took.
+        var rowsPerCall: [String: Int] {
+            var rows: [String: Int] = [:]
+            for (kind, amount) in self.measurements.flatMap(\.cost) {
+                rows[kind] = max(rows[kind] ?? 0, amount.rows / amount.count)
+            }
+            return rows
+        }
     }
 
     /// The size of a page where the request can choose it. Even the small cluster fills it.
     private static let pageSize = 5
     /// How long a broadcast to all users keeps Nextcloud's listeners busy.
     private static let broadcastTime: Duration = .seconds(20)
+    /// The time after a request for which the run doesn't wait until the cluster is quiet.
+    private static let shortPause: Duration = .milliseconds(50)
 
     private let testbed: Testbed
     private let ada: APIClient
     private let meter: CostMeter
     private var variables = APISamples.constants
     private var outcome = Outcome()
+    private var drive: GrownDrive?
 
-    static func run(groups: Int, bystanders: Int) throws -> Outcome {
+    /// - Parameter items: The size of the caller's `GrownDrive`, or `nil` for none. With one, the
+    ///   run also sends `GrowthSamples`, and has no virus scanner, which would read every file.
+    static func run(groups: Int, bystanders: Int, items: Int? = nil) throws -> Outcome {
         var settings = SimulatedClusterSettings()
         (settings.nodeCount, settings.hasAllSlots, settings.logLevel) = (1, true, .error)
         settings.dataGroups = groups
@@ -66,10 +86,12 @@ final class CostRun {
             defer { outcome.withLock { [result = run.outcome] in $0 = result } }
             let listeners = try await run.populate(bystanders: bystanders)
             try await run.meter.ignorePeriodicWork()
+            run.drive = items.map { GrownDrive(of: run.ada, size: $0) }
             try await run.measureSamples()
             try await run.measureFurtherSamples()
+            try await run.measureGrowthSamples()
             try await run.measureSignOn()
-            try await run.measureScanning()
+            if items == nil { try await run.measureScanning() }
             try await run.expectStillListening(listeners)
         }
         return outcome.withLock { $0 }
@@ -159,6 +181,11 @@ final class CostRun {
         try await self.measure(CostSamples.accounts, in: "CostSamples.accounts")
     }
 
+    private func measureGrowthSamples() async throws {
+        guard let files = try await self.drive?.files() else { return }
+        try await self.measure(GrowthSamples.script(for: files), in: GrowthSamples.name)
+    }
+
     private func measureSignOn() async throws {
         let provider = try await ForgingProvider(self.ada)
         try await self.ada.wait(Self.broadcastTime)
@@ -196,15 +223,38 @@ final class CostRun {
         _ = await self.meter.settledCost()
         for var line in APISamples.lines(in: Array(script.utf8), of: file) where !line.isLarge {
             let name = line.text.prefix { !"?|".utf8.contains($0) }
+            var measurement = Measurement(
+                name: String(decoding: name, as: UTF8.self), source: line.name)
+            measurement.target = String(
+                decoding: line.text.prefix { $0 != UInt8(ascii: "|") }, as: UTF8.self)
+            if self.variables["dir"] != nil, try await self.drive?.prepare() == true {
+                _ = await self.meter.settledCost()
+            }
             Self.limitPage(of: &line.text)
             self.setChangingVariables()
             self.meter.reset()
             let request = try #require(SampleRequest(line.request(with: self.variables)))
-            if (100..<400).contains(try await self.send(line).status) {
-                self.outcome.successes.append(request)
+            let reply = try await self.send(line)
+            if (100..<400).contains(reply.status) { self.outcome.successes.append(request) }
+            if file == GrowthSamples.name, request.method == "POST" {
+                expectNil(GrowthSamples.failedEntry(in: reply), "in sample \(line.name)")
             }
-            try await self.record(String(decoding: name, as: UTF8.self), from: line.name)
+            let length = request.method == "HEAD" ? reply.value(of: "Content-Length") : nil
+            measurement.answerBytes =
+                reply.responseBytes + (Int(String(decoding: length ?? [], as: UTF8.self)) ?? 0)
+            try await self.record(measurement, settles: self.mustSettle(request, reply, in: file))
         }
+    }
+
+    /// Returns whether to wait until the cluster is quiet, which takes most of a run's time.
+    ///
+    /// With a `GrownDrive`, only a request's own work counts, which goes on only if it is a job.
+    /// But unlike the fuzzer's samples, the others need what a write delivers, such as a mail.
+    private func mustSettle(_ request: SampleRequest, _ reply: SampleReply, in file: String) -> Bool
+    {
+        guard self.drive != nil, reply.status != 202 else { return true }
+        return !APISamples.files.contains(file)
+            && !["GET", "HEAD", "PROPFIND", "SEARCH"].contains(request.method)
     }
 
     /// Measures a request that checks its own success.
@@ -215,20 +265,25 @@ final class CostRun {
         self.meter.reset()
         let value = try await request()
         self.outcome.successes.append(try #require(SampleRequest(Array(name.utf8))))
-        try await self.record(name, from: "CostRun")
+        try await self.record(Measurement(name: name, source: "CostRun", target: name))
         return value
     }
 
-    private func record(_ name: String, from source: String) async throws {
+    private func record(_ measurement: Measurement, settles: Bool = true) async throws {
+        var measurement = measurement
+        let name = measurement.name
         let isBroadcast = name == "PATCH /v1/config/mail"
         if isBroadcast { try await self.ada.wait(Self.broadcastTime) }
         // Leaders read the setting every few seconds, so the cluster may seem quiet before that.
         if name == "POST /v1/scanning/rescan" { try await self.ada.wait(.seconds(5)) }
-        var cost = await self.meter.settledCost()
+        if !settles { try await self.ada.wait(Self.shortPause) }
+        var cost = settles ? await self.meter.settledCost() : self.meter.cost
         // Every user may see a broadcast, so it rightly wakes their listeners.
         if isBroadcast { cost = cost?.filter { !$0.key.hasSuffix("for bystanders") } }
         expectTrue(cost != nil, "the cluster is still busy a minute after \(name)")
-        self.outcome.measurements.append(Measurement(name: name, source: source, cost: cost ?? [:]))
+        measurement.cost = cost ?? [:]
+        measurement.changedItems = try self.drive?.takeChangedItems() ?? 0
+        self.outcome.measurements.append(measurement)
     }
 
     private static func limitPage(of text: inout [UInt8]) {

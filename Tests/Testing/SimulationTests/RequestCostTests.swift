@@ -22,7 +22,7 @@ import Testing
     private static let wholeInbox = "its one page is the inbox, which has at most 100 entries"
 
     /// The routes that refuse every request, because the feature doesn't exist.
-    private static let alwaysRefused = ["GetBucketReplication", "GetBucketWebsite", "POST push"]
+    static let alwaysRefused = ["GetBucketReplication", "GetBucketWebsite", "POST push"]
 
     /// The further queries or commands of one kind that are no growth. The caller's drives may be
     /// in more groups, and a cache may expire in another request. Real growth is larger: the large
@@ -36,10 +36,7 @@ import Testing
         let large = try CostRun.run(groups: 10, bystanders: 59)
         expectEqual(small.measurements.map(\.source), large.measurements.map(\.source))
 
-        var rowsPerCall: [String: Int] = [:]
-        for (kind, amount) in small.measurements.flatMap(\.cost) {
-            rowsPerCall[kind] = max(rowsPerCall[kind] ?? 0, amount.rows / amount.count)
-        }
+        let rowsPerCall = small.rowsPerCall
         var needed: Set<String> = []
         for (small, large) in zip(small.measurements, large.measurements) {
             let growth = Self.growth(from: small.cost, to: large.cost, rowsPerCall: rowsPerCall)
@@ -74,7 +71,7 @@ import Testing
     /// 10 with 190 rows`.
     ///
     /// - Parameter rowsPerCall: The rows that a spare query or command of each kind may take.
-    private static func growth(
+    static func growth(
         from small: CostMeter.Cost, to large: CostMeter.Cost, rowsPerCall: [String: Int]
     ) -> [String] {
         large.sorted { $0.key < $1.key }.compactMap { kind, after in
