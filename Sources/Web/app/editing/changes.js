@@ -4,9 +4,67 @@ import {match} from "../files/text-document.js";
 
 /** @typedef {Editing.Change} Change */
 
+/** A text in pieces on both sides of its last change. Changes in either order pass each piece once, and copy none. */
+export class GapBuffer {
+    /** @type {string[]} */
+    #before = [];
+    /** @type {string[]} The last piece of the text comes first. */
+    #after;
+    #gap = 0;
+
+    /** @param {string} text */
+    constructor(text) {
+        this.#after = [text];
+    }
+
+    get text() {
+        return this.#before.concat([...this.#after].reverse()).join("");
+    }
+
+    /** @param {Change} change */
+    apply({from, to, insert}) {
+        this.#cut(from, to);
+        this.#before.push(insert);
+        this.#gap += insert.length;
+    }
+
+    /** @param {number} from @param {number} to */
+    slice(from, to) {
+        const text = this.#cut(from, to);
+        this.#after.push(text);
+        return text;
+    }
+
+    /** Removes a range, leaves the gap in its place, and returns it. @param {number} from @param {number} to */
+    #cut(from, to) {
+        this.#moveGap(to);
+        const count = this.#after.length;
+        this.#moveGap(from);
+        return this.#after.splice(count).reduceRight((text, piece) => text + piece, "");
+    }
+
+    /** @param {number} index */
+    #moveGap(index) {
+        const [before, after] = [this.#before, this.#after];
+        while (this.#gap < index && after.length > 0) {
+            before.push(after.pop() ?? "");
+            this.#gap += before[before.length - 1].length;
+        }
+        while (this.#gap > index && before.length > 0) {
+            const piece = before.pop() ?? "";
+            const kept = Math.max(0, piece.length - (this.#gap - index));
+            if (kept > 0) before.push(piece.slice(0, kept));
+            after.push(piece.slice(kept));
+            this.#gap -= piece.length - kept;
+        }
+    }
+}
+
 /** @param {string} text @param {Change[]} changes */
 export function applyChanges(text, changes) {
-    return changes.reduce((result, {from, to, insert}) => result.slice(0, from) + insert + result.slice(to), text);
+    const buffer = new GapBuffer(text);
+    for (const change of changes) buffer.apply(change);
+    return buffer.text;
 }
 
 /** @param {string} text @param {number} index */

@@ -147,7 +147,10 @@ export function toBase64(bytes) {
 /** Returns no bytes for what isn't Base64. */
 export function fromBase64(text) {
     try {
-        return Uint8Array.from(atob(text), character => character.charCodeAt(0));
+        const binary = atob(text);
+        const bytes = new Uint8Array(binary.length);
+        for (let index = 0; index < bytes.length; index += 1) bytes[index] = binary.charCodeAt(index);
+        return bytes;
     } catch {
         return new Uint8Array();
     }

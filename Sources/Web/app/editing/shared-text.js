@@ -6,7 +6,7 @@
 //   the update of a keystroke, which is sent at once or never. It runs ahead while an input method composes.
 // - `#saved` is the part that the file is known to have. `#shared` always contains it.
 
-import {applyChanges, splitsPair} from "./changes.js";
+import {GapBuffer, splitsPair} from "./changes.js";
 
 /** @typedef {Editing.Change} Change */
 
@@ -135,16 +135,17 @@ export class SharedText {
      */
     edit(changes) {
         const text = this.#visible.getText("text");
-        let current = text.toString();
+        const current = new GapBuffer(text.toString());
+        const isInPair = (/** @type {number} */ index) => index > 0 && splitsPair(current.slice(index - 1, index + 1), 1);
         this.#visible.transact(() => {
             for (let {from, to, insert} of changes) {
                 // An editor may report 😀 → 😁 as a change of the second unit. Yjs would turn both halves into U+FFFD.
-                if (splitsPair(current, from)) insert = current[--from] + insert;
-                if (splitsPair(current, to)) insert += current[to++];
+                if (isInPair(from)) [from, insert] = [from - 1, current.slice(from - 1, from) + insert];
+                if (isInPair(to)) [to, insert] = [to + 1, insert + current.slice(to, to + 1)];
                 insert = insert.replace(/[\0\p{Cs}]/gu, "\ufffd").replaceAll("\r", "\n");
                 text.delete(from, to - from);
                 text.insert(from, insert);
-                current = applyChanges(current, [{from, to, insert}]);
+                current.apply({from, to, insert});
             }
         }, local);
         this.#history.undoStack.splice(0, this.#history.undoStack.length - maxUndoSteps);

@@ -84,10 +84,31 @@ function selectionsOf(view) {
     return view.listSelections().map(({anchor, head}) => ({anchor: view.indexFromPos(anchor), head: view.indexFromPos(head)}));
 }
 
+/**
+ * Applies at least one change. `posFromIndex` counts from the first line, so only the first change uses it, and the
+ * others count from the one before.
+ *
+ * @param {Editing.Change[]} changes
+ */
+export function replaceRanges(view, changes) {
+    const first = view.posFromIndex(changes[0].from);
+    let [line, start] = [first.line, changes[0].from - first.ch];
+    const positionOf = (/** @type {number} */ index) => {
+        while (line > 0 && index < start) start -= view.getLine(--line).length + 1;
+        while (line < view.lastLine() && index > start + view.getLine(line).length) start += view.getLine(line++).length + 1;
+        return {line, ch: index - start};
+    };
+    for (const {from, to, insert} of changes) {
+        // `from` is found last, since its line begins at the same index after the change.
+        const end = positionOf(to);
+        view.replaceRange(insert, positionOf(from), end);
+    }
+}
+
 /** @param {Editing.Change[]} changes */
 function apply(view, changes) {
     const selections = selectionsOf(view);
-    for (const {from, to, insert} of changes) view.replaceRange(insert, view.posFromIndex(from), view.posFromIndex(to));
+    replaceRanges(view, changes);
     // CodeMirror moves a cursor past text that is inserted at it, so two users typing there would mix their text.
     // Only the start of a selection must move, or typing over the selection would delete the new text.
     const move = (end, other) => view.posFromIndex(changes.reduce((index, {from, to, insert}) =>
