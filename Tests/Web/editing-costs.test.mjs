@@ -1,12 +1,14 @@
 // What editing a long text costs, in counts.
 
 import assert from "node:assert/strict";
+import {Buffer} from "node:buffer";
 import test from "node:test";
 
 import {Tab, World} from "./editing-world.mjs";
 
 import {applyChanges} from "../../Sources/Web/app/editing/changes.js";
 import {replaceRanges} from "../../Sources/Web/app/editing/text-binding.js";
+import {encodeDocument, parseDocument} from "../../Sources/Web/app/files/text-document.js";
 
 const linesOf = count => Array.from({length: count}, (_, line) => `${`This is line ${line}.`.padEnd(99, "-")}\n`).join("");
 
@@ -102,4 +104,13 @@ test("many changes don't build the text anew for each", async () => {
         const wholeTexts = await count(String.prototype, "slice", ({length}) => length === text.length, () => applyChanges(text, list));
         assert.ok(wholeTexts <= 2, `${wholeTexts} slices of a whole text`);
     }
+});
+
+test("a save of a text with mixed line breaks reads only the changed lines by character", async () => {
+    const file = `one\r\n${linesOf(2_000)}`;
+    const content = parseDocument(Buffer.from(file), {name: "utf-8"});
+    const edit = text => text.replace("line 5.", "line five.").replace("line 1900.", "line.");
+    const characters = await count(String.prototype, "codePointAt", () => 1,
+        () => assert.ok(Buffer.from(edit(file)).equals(encodeDocument(content, edit(content.text)))));
+    assert.equal(characters, 2 * 100);
 });

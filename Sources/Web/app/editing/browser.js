@@ -1,8 +1,8 @@
 // Runs an editing session in a browser. The app and link pages share this.
 
+import {concatenate} from "../core/bytes.js";
 import {loadLibraries} from "../vendor/load.js";
 import {draftStorage, fromBase64} from "./drafts.js";
-import {concatenate} from "./channel.js";
 import {EditingSession} from "./session.js";
 
 /** @type {Editing.Clock} */

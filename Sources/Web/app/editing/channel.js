@@ -1,5 +1,7 @@
 // One connection to a file's channel at the relay: its members, and messages of any size. See ops/design/editing.md.
 
+import {concatenate} from "../core/bytes.js";
+
 /** @typedef {{id: number, name: string, user?: string}} Member */
 
 const [headerBytes, maxFrameBytes] = [6, 16_384];
@@ -7,13 +9,6 @@ const [headerBytes, maxFrameBytes] = [6, 16_384];
 const maxMessageBytes = 8 << 20;
 /** The relay repeats the list of members after 15 idle seconds. */
 const silenceMilliseconds = 40_000;
-
-/** @param {ArrayLike<number>[]} parts */
-export function concatenate(parts) {
-    const result = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-    parts.reduce((offset, part) => (result.set(part, offset), offset + part.length), 0);
-    return result;
-}
 
 export class Channel {
     /** Null until the relay has accepted us. @type {number | null} */

@@ -1,7 +1,8 @@
 // What editors say to each other: updates, cursors and saves. Any message may be lost or hostile, and the saved state
 // makes up for it. ops/design/editing.md has the formats.
 
-import {Channel, concatenate} from "./channel.js";
+import {concatenate} from "../core/bytes.js";
+import {Channel} from "./channel.js";
 import {Timers} from "./timers.js";
 
 const types = {hello: 0, welcome: 1, update: 2, cursor: 3, saved: 4};

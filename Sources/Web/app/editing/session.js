@@ -1,13 +1,13 @@
 // Edits one file together with others, so that no typed character is lost or doubled. types.d.ts has the interface,
 // and ops/design/editing.md the protocol. carry-over.js explains epochs, and the rules that this file follows.
 
+import {concatenate} from "../core/bytes.js";
 import {convertToUTF8, encodeDocument} from "../files/text-document.js";
 import {maxTextBytes} from "../files/text-encoding.js";
 import {changesToCarry, createCopy, epochDigits} from "./carry-over.js";
 import {applyChanges, changesBetween} from "./changes.js";
 import {Drafts, fromBase64} from "./drafts.js";
 import {Peers, epochBytes} from "./peers.js";
-import {concatenate} from "./channel.js";
 import {ScanWait, readScanned} from "./scan-wait.js";
 import {SharedText, documentOf, textOf} from "./shared-text.js";
 import {Timers} from "./timers.js";

@@ -200,7 +200,7 @@ export class SharedText {
     /** Records that the file has this document of the same epoch. */
     markSaved(doc) {
         const Y = this.#Y;
-        this.receive(Y.encodeStateAsUpdate(doc));
+        this.receive(Y.encodeStateAsUpdate(doc, this.stateVector));
         this.#saved = doc;
         const saved = Y.snapshot(doc);
         this.isDirty = !Y.equalSnapshots(saved, Y.snapshot(this.#shared));

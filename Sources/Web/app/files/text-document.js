@@ -7,12 +7,15 @@
 //
 // Invariants: an unchanged text gives the same bytes, and the new bytes decode to exactly the edited text.
 
+import {concatenate} from "../core/bytes.js";
 import {decoderOf, utf8} from "./text-encoding.js";
 
 /**
  * @typedef {import("./text-encoding.js").Encoding} Encoding
  * @typedef {{bytes: Uint8Array, encoding: Encoding, text: string}} TextDocument
  * @typedef {{text: string, start: number, end: number}} Piece a character or a line, and where its bytes are
+ * @typedef {Piece & {characters: () => Piece[]}} Line
+ * @typedef {(text: string) => ArrayLike<number> | null} Encoder returns null if the encoding lacks a character
  */
 
 /** A comparison keeps its best path after this many differences, which bounds its memory and makes its time linear. */
@@ -20,7 +23,7 @@ const maxDifferences = 512;
 /** Long texts get fewer, since the time is their length times that number. */
 const [maxSteps, minDifferences] = [1 << 25, 16];
 const maxCharacterBytes = 4;
-const lineBreaks = /\r\n?|\n/g;
+const returns = /\r\n?/g;
 
 /**
  * Returns a document whose `text` has no byte order mark, and whose lines end in "\n", as in an editor.
@@ -30,7 +33,7 @@ const lineBreaks = /\r\n?|\n/g;
  * @returns {TextDocument}
  */
 export function parseDocument(bytes, encoding) {
-    return {bytes, encoding, text: decoderOf(encoding)(bytes).replace(/^\ufeff/, "").replace(lineBreaks, "\n")};
+    return {bytes, encoding, text: decoderOf(encoding)(bytes).replace(/^\ufeff/, "").replace(returns, "\n")};
 }
 
 /**
@@ -51,33 +54,34 @@ export function convertToUTF8({bytes, encoding}) {
  * @returns {Uint8Array | null}
  */
 export function encodeDocument({bytes, encoding, text: original}, edited) {
-    let text = edited.replace(/\p{Cs}/gu, "\ufffd").replace(lineBreaks, "\n");
+    let text = edited.replace(/\p{Cs}/gu, "\ufffd").replace(returns, "\n");
     // A pasted U+FEFF is invisible, and would become a byte order mark.
     if (!hasMark(bytes)) text = text.replace(/^\ufeff+/, "");
     if (text === original) return bytes;
     const [decode, encode] = [decoderOf(encoding), encoderOf(encoding)];
     const content = decode(bytes);
     const [mark, newline] = [content.startsWith("\ufeff") ? "\ufeff" : "", commonLineBreak(content)];
-    const encodeLines = (/** @type {string} */ lines) => encode(lines.replaceAll("\n", newline));
+    const encodeLines = (/** @type {string} */ lines) => encode(newline === "\n" ? lines : lines.replaceAll("\n", newline));
     const isReversible = startsWith(bytes, encodeLines(mark + original)) === bytes.length;
-    const parts = isReversible ? [mark + text] : splice(readCharacters(bytes, content, encoding, encode), mark + text);
+    const parts = isReversible ? [mark + text] : splice(readLines(bytes, content, encoding, encode), mark + text);
 
     const [cr, lf] = [encode("\r") ?? [], encode("\n") ?? []];
+    /** @type {ArrayLike<number>[]} */
     const output = [];
     let followsCR = false;
     for (const part of parts) {
         const next = typeof part === "string" ? encodeLines(part) : bytes.subarray(part.start, part.end);
         if (next === null) return null;
         // An edit can bring a lone CR next to an LF, which would make one line break of the two.
-        if (followsCR && startsWith(next, lf) > 0) output.push(...cr);
-        for (const byte of next) output.push(byte);
-        if (next.length > 0) followsCR = startsWith(next.slice(-cr.length), cr) > 0;
+        if (followsCR && startsWith(next, lf) > 0) output.push(cr);
+        output.push(next);
+        if (next.length > 0) followsCR = startsWith(next, cr, next.length - cr.length) > 0;
     }
-    const result = Uint8Array.from(output);
+    const result = concatenate(output);
     // A mark overrides every choice of an encoding, and "яю" in Windows-1251 looks like one.
     if (!mark && hasMark(result)) return null;
     // An invalid byte can form a character with its new neighbor.
-    return decode(result).replace(lineBreaks, "\n") === mark + text ? result : null;
+    return decode(result).replace(returns, "\n") === mark + text ? result : null;
 }
 
 /** @param {Uint8Array} bytes */
@@ -87,7 +91,8 @@ function hasMark(bytes) {
 
 /** @param {string} content */
 function commonLineBreak(content) {
-    const all = content.match(lineBreaks) ?? [];
+    if (!content.includes("\r")) return "\n";
+    const all = content.match(/\r\n?|\n/g) ?? [];
     const count = (/** @type {string} */ kind) => all.filter(found => found === kind).length;
     return ["\n", "\r\n", "\r"].reduce((best, kind) => count(kind) > count(best) ? kind : best);
 }
@@ -96,30 +101,41 @@ function commonLineBreak(content) {
  * Returns the length of `prefix` if the bytes have it at `offset`, or else -1.
  *
  * @param {ArrayLike<number>} bytes
- * @param {number[] | null} prefix
+ * @param {ArrayLike<number> | null} prefix
  */
 function startsWith(bytes, prefix, offset = 0) {
-    return prefix?.every((byte, index) => bytes[offset + index] === byte) ? prefix.length : -1;
+    if (!prefix) return -1;
+    for (let index = 0; index < prefix.length; index += 1) if (bytes[offset + index] !== prefix[index]) return -1;
+    return prefix.length;
 }
 
 /**
- * Returns a function that encodes a text, or returns null if the encoding lacks one of its characters.
- *
  * @param {Encoding} encoding
- * @returns {(text: string) => number[] | null}
+ * @returns {Encoder}
  */
 function encoderOf(encoding) {
     const {name} = encoding;
     if (name === "utf-8") {
         const encoder = new TextEncoder();
-        return text => text.length === 1 && text < "\x80" ? [text.charCodeAt(0)] : [...encoder.encode(text)];
+        return text => text.length === 1 && text < "\x80" ? [text.charCodeAt(0)] : encoder.encode(text);
     }
     if (name.startsWith("utf-16")) {
-        const shifts = name === "utf-16le" ? [0, 8] : [8, 0];
-        return text => text.split("").flatMap(unit => shifts.map(shift => unit.charCodeAt(0) >> shift & 0xff));
+        const [first, second] = name === "utf-16le" ? [0, 8] : [8, 0];
+        return text => {
+            const bytes = new Uint8Array(2 * text.length);
+            for (let index = 0; index < text.length; index += 1) {
+                bytes[2 * index] = text.charCodeAt(index) >> first;
+                bytes[2 * index + 1] = text.charCodeAt(index) >> second;
+            }
+            return bytes;
+        };
     }
     const codes = codesOf(name === "iso-2022-jp" ? {...encoding, name: "euc-jp"} : encoding);
-    const encode = (/** @type {string} */ text) => [...text].flatMap(character => codes.get(character) ?? [-1]);
+    const encode = (/** @type {string} */ text) => {
+        const bytes = [];
+        for (const character of text) for (const byte of codes.get(character) ?? [-1]) bytes.push(byte);
+        return bytes;
+    };
     // ISO-2022-JP has the codes of EUC-JP without their high bits, between escape sequences (RFC 1468).
     const escape = (/** @type {string} */ text) => text.split(/(\P{ASCII}+)/u).flatMap((run, index) => index % 2 === 0
         ? encode(run) : [0x1b, 0x24, 0x42, ...encode(run).map(byte => byte > 0xa0 ? byte - 0x80 : -1), 0x1b, 0x28, 0x42]);
@@ -156,19 +172,46 @@ function codesOf(encoding) {
 }
 
 /**
- * Finds the bytes of each character. A line break of any kind is one piece with the text "\n".
+ * Finds the bytes of each line. Most lines encode to exactly their bytes, so their characters are read only on demand.
  *
  * @param {Uint8Array} bytes
  * @param {string} content the decoded bytes
  * @param {Encoding} encoding
- * @param {(text: string) => number[] | null} encode
+ * @param {Encoder} encode
  */
-function readCharacters(bytes, content, encoding, encode) {
-    const decoder = decoderOf(encoding);
+function readLines(bytes, content, encoding, encode) {
+    const source = {bytes, content, encoding, encode, decoder: decoderOf(encoding)};
+    const wholeLine = /([^\r\n]*)(?:\r\n?|\n)/y;
+    /** @type {Line[]} */
+    const lines = [];
+    for (let [start, index] = [0, 0]; start < bytes.length; start = lines[lines.length - 1].end) {
+        const first = {start, index};
+        wholeLine.lastIndex = index;
+        const found = wholeLine.exec(content);
+        const end = start + startsWith(bytes, found && encode(found[0]), start);
+        if (found && end > start) {
+            lines.push({text: `${found[1]}\n`, start, end, characters: () => readCharacters(source, first).pieces});
+            index += found[0].length;
+        } else {
+            const {pieces, next} = readCharacters(source, first);
+            lines.push({text: pieces.map(({text}) => text).join(""), start, end: next.start, characters: () => pieces});
+            index = next.index;
+        }
+    }
+    return lines;
+}
+
+/**
+ * Finds the bytes of each character of one line. A line break of any kind is one piece with the text "\n".
+ *
+ * @param {{bytes: Uint8Array, content: string, encoding: Encoding, encode: Encoder, decoder: (bytes: Uint8Array) => string}} source
+ * @param {{start: number, index: number}} first where the line begins in `bytes` and in `content`
+ */
+function readCharacters({bytes, content, encoding, encode, decoder}, {start, index}) {
     const decode = (/** @type {number} */ start, /** @type {number} */ end) => decoder(bytes.subarray(start, end));
     /** @type {Piece[]} */
     const pieces = [];
-    for (let [start, index] = [0, 0]; start < bytes.length;) {
+    while (start < bytes.length && pieces.at(-1)?.text !== "\n") {
         let text = content.startsWith("\r\n", index) ? "\r\n" : String.fromCodePoint(content.codePointAt(index) ?? 0);
         let end = start + startsWith(bytes, encode(text), start);
         if (encoding.name === "iso-2022-jp" && !(end > start && "\r\n".includes(text))) {
@@ -185,23 +228,16 @@ function readCharacters(bytes, content, encoding, encode) {
         pieces.push({text: text === "\r\n" || text === "\r" ? "\n" : text, start, end});
         [start, index] = [end, index + text.length];
     }
-    return pieces;
+    return {pieces, next: {start, index}};
 }
 
 /**
  * Describes a text as the old pieces that it still has, and the strings between them.
  *
- * @param {Piece[]} characters
+ * @param {Line[]} old
  * @param {string} text
  */
-function splice(characters, text) {
-    /** @type {(Piece & {first: number})[]} */
-    const old = [];
-    characters.forEach((piece, index) => {
-        const line = old[old.length - 1];
-        if (index === 0 || characters[index - 1].text === "\n") old.push({...piece, first: index});
-        else [line.text, line.end] = [line.text + piece.text, piece.end];
-    });
+function splice(old, text) {
     const lines = text.split(/(?<=\n)/);
     const pairs = match(old.map(line => line.text), lines, old.length + lines.length);
     const kept = new Set(pairs.map(([index]) => index));
@@ -213,7 +249,7 @@ function splice(characters, text) {
     const parts = [];
     let [oldStart, start] = [0, 0];
     for (const [oldEnd, end] of [...pairs, [old.length, lines.length]]) {
-        const before = characters.slice(old[oldStart]?.first ?? characters.length, old[oldEnd]?.first);
+        const before = old.slice(oldStart, oldEnd).flatMap(line => line.characters());
         // A line that was only moved keeps its bytes too.
         const after = lines.slice(start, end).flatMap(line => removed.has(line) ? [line] : [...line]);
         const same = new Map(match(before.map(piece => piece.text), after, total).map(([from, to]) => [to, before[from]]));

@@ -21,7 +21,15 @@ export const utf8 = {name: "utf-8", source: "chosen"};
  */
 export function decoderOf({name, upper_half}) {
     if (upper_half) {
-        return bytes => Array.from(bytes, byte => byte < 0x80 ? String.fromCharCode(byte) : upper_half[byte - 0x80]).join("");
+        const decoder = new TextDecoder("utf-16le", {ignoreBOM: true});
+        return bytes => {
+            const units = new DataView(new ArrayBuffer(2 * bytes.length));
+            for (let index = 0; index < bytes.length; index += 1) {
+                const byte = bytes[index];
+                units.setUint16(2 * index, byte < 0x80 ? byte : upper_half.charCodeAt(byte - 0x80), true);
+            }
+            return decoder.decode(units);
+        };
     }
     const decoder = new TextDecoder(name, {ignoreBOM: true});
     return (bytes, options) => decoder.decode(bytes, options);
