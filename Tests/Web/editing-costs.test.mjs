@@ -6,7 +6,8 @@ import test from "node:test";
 
 import {Tab, World} from "./editing-world.mjs";
 
-import {applyChanges} from "../../Sources/Web/app/editing/changes.js";
+import {addChange, applyChanges, changesBetween} from "../../Sources/Web/app/editing/changes.js";
+import {listDrafts} from "../../Sources/Web/app/editing/drafts.js";
 import {replaceRanges} from "../../Sources/Web/app/editing/text-binding.js";
 import {encodeDocument, parseDocument} from "../../Sources/Web/app/files/text-document.js";
 
@@ -113,4 +114,43 @@ test("a save of a text with mixed line breaks reads only the changed lines by ch
     const characters = await count(String.prototype, "codePointAt", () => 1,
         () => assert.ok(Buffer.from(edit(file)).equals(encodeDocument(content, edit(content.text)))));
     assert.equal(characters, 2 * 100);
+});
+
+test("changes that are joined or found by comparing give the same text, last change first", () => {
+    forRandomChanges((before, changes, after) => {
+        const joined = [];
+        for (const change of changes) addChange(joined, change);
+        for (const list of [joined, changesBetween(before, after)]) {
+            assert.equal(applyChanges(before, list), after);
+            assert.ok(list.every(({from, to}, index) => from <= to && to <= (list[index - 1]?.from ?? before.length)));
+        }
+    });
+});
+
+const splitLength = task => count(String.prototype, "split", ({length}) => length, task);
+
+test("a comparison looks only at the lines between the first difference and the last", async () => {
+    const text = linesOf(2_000);
+    const length = await splitLength(() => assert.deepEqual(changesBetween(text, text.replace("line 1000.", "line 1000!")),
+        [{from: 100_017, to: 100_018, insert: "!"}]));
+    assert.equal(length, 2 * 100);
+});
+
+test("the drafts of two who type at both ends of a text take no comparison, and stay short", async () => {
+    const world = new World(linesOf(2_000));
+    world.refusals.save = 423;
+    const [ada, ben] = [new Tab(world, "ada"), new Tab(world, "ben")];
+    await world.run(1_000);
+    const length = await splitLength(async () => {
+        for (let key = 0; key < 10; key += 1) {
+            ada.type("a", key);
+            ben.type("b");
+            await world.run(400);
+        }
+    });
+    assert.equal(length, 0);
+    for (const {user, storage, shown} of [ada, ben]) {
+        const [{key, text}] = listDrafts(user, storage);
+        assert.ok(text === shown && storage.getItem(key).length < 500);
+    }
 });

@@ -79,7 +79,8 @@ test("a long text's whole draft, as release 0.3.0 wrote it, opens", async () => 
 
 test("a draft stays whole if another tab removes its snapshot, or its changes outgrow it", async () => {
     const {world, ada} = await typeOffline();
-    for (const change of [() => ada.storage.clear(), () => ada.type("long ".repeat(9_000), 7)]) {
+    const typeEverywhere = () => { for (let place = 0; place < 1_100; place += 1) ada.type("x", 3 * place); };
+    for (const change of [() => ada.storage.clear(), typeEverywhere, () => ada.type("long ".repeat(9_000), 7)]) {
         change();
         ada.type("more", 20);
         await world.run(300);

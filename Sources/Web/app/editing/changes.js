@@ -81,10 +81,11 @@ export function splitsPair(text, index) {
  */
 export function changesBetween(before, after) {
     if (before === after) return [];
-    const [one, two] = [before.split(/(?<=\n)/), after.split(/(?<=\n)/)];
+    const {start, rest} = commonLines(before, after);
+    const [one, two] = [before, after].map(text => text.slice(start, text.length - rest).split(/(?<=\n)/));
     /** @type {Change[]} */
     const changes = [];
-    let [x, y, offset] = [0, 0, 0];
+    let [x, y, offset] = [0, 0, start];
     for (const [i, j] of [...match(one, two, one.length + two.length), [one.length, two.length]]) {
         const [old, fresh] = [one.slice(x, i).join(""), two.slice(y, j).join("")];
         const shorter = Math.min(old.length, fresh.length);
@@ -101,6 +102,67 @@ export function changesBetween(before, after) {
 }
 
 /**
+ * Returns how many units of whole lines two texts share at their start, and after that at their end.
+ *
+ * @param {string} one
+ * @param {string} two
+ */
+function commonLines(one, two) {
+    const shorter = Math.min(one.length, two.length);
+    const head = equalLength(shorter, (from, to) => one.slice(from, to) === two.slice(from, to));
+    const start = one.slice(0, head).lastIndexOf("\n") + 1;
+    const tail = equalLength(shorter - start,
+        (from, to) => one.slice(one.length - to, one.length - from) === two.slice(two.length - to, two.length - from));
+    const lineBreak = one.indexOf("\n", one.length - tail);
+    return {start, rest: lineBreak < 0 ? 0 : one.length - lineBreak - 1};
+}
+
+/**
+ * Finds the first difference by bisection, since comparing whole strings is far faster than a loop over their units.
+ *
+ * @param {number} limit
+ * @param {(from: number, to: number) => boolean} areEqual
+ */
+function equalLength(limit, areEqual) {
+    let [low, high] = [0, limit];
+    while (low < high) {
+        const middle = Math.ceil((low + high) / 2);
+        if (areEqual(low, middle)) low = middle;
+        else high = middle - 1;
+    }
+    return low;
+}
+
+/**
+ * Adds a change to a list, and joins it with those that it touches. The change has the positions of the list's result.
+ * The list is as from `changesBetween`, and stays so. If "abc" has become "aXYc" by `{from: 1, to: 2, insert: "XY"}`,
+ * then deleting "Yc" gives `{from: 1, to: 3, insert: "X"}`.
+ *
+ * @param {Change[]} changes
+ * @param {Change} change
+ */
+export function addChange(changes, {from, to, insert}) {
+    // `shift` is how far the changes that we have passed, from the text's start, move what follows them.
+    let [index, shift] = [changes.length - 1, 0];
+    for (; index >= 0 && changes[index].from + shift + changes[index].insert.length < from; index -= 1) shift += growth(changes[index]);
+    const [first, joined] = [index, {from: from - shift, to: to - shift, insert}];
+    for (; index >= 0 && changes[index].from + shift <= to; index -= 1) {
+        const other = changes[index];
+        const start = other.from + shift;
+        shift += growth(other);
+        joined.from = Math.min(joined.from, other.from);
+        joined.to = Math.max(to - shift, other.to);
+        joined.insert = other.insert.slice(0, Math.max(0, from - start)) + joined.insert + other.insert.slice(to - start);
+    }
+    changes.splice(index + 1, first - index, joined);
+}
+
+/** @param {Change} change */
+function growth({from, to, insert}) {
+    return insert.length - (to - from);
+}
+
+/**
  * Returns our changes as they apply after theirs, or null if one of each overlap. Both lists have the positions of the
  * same text, last change first.
  *
@@ -108,7 +170,6 @@ export function changesBetween(before, after) {
  * @param {Change[]} theirs
  */
 export function rebase(ours, theirs) {
-    const growth = (/** @type {Change} */ {from, to, insert}) => insert.length - (to - from);
     let [next, shift] = [0, theirs.reduce((sum, change) => sum + growth(change), 0)];
     /** @type {Change[]} */
     const moved = [];

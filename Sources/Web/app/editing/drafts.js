@@ -3,7 +3,7 @@
 // A draft is rewritten several times a second. So that of a long text has only the changes since a *snapshot*, which is
 // a whole draft under a second key. A snapshot alone is no draft, and may outlast a save, since the typing usually goes on.
 
-import {applyChanges, changesBetween} from "./changes.js";
+import {applyChanges} from "./changes.js";
 
 const prefixOf = (/** @type {string} */ user) => `holdfast.draft/${encodeURIComponent(user)}/`;
 const snapshotSuffix = "/snapshot";
@@ -95,9 +95,12 @@ export class Drafts {
     update({key, ...draft}, shared) {
         const {text, epoch} = shared;
         if (text.length < longLength) return this.write({key, ...draft, text, epoch, state: toBase64(shared.encode())});
-        const last = this.#snapshot;
-        if (last?.key === key && last.epoch === epoch && keysOf(this.#server.user, this.#storage).includes(key + snapshotSuffix)) {
-            const since = {changes: changesBetween(last.text, text), update: toBase64(shared.encode(last.stateVector))};
+        const [last, changes] = [this.#snapshot, shared.trackedChanges];
+        const hasSnapshot = last?.key === key && last.epoch === epoch
+            && keysOf(this.#server.user, this.#storage).includes(key + snapshotSuffix);
+        // If a peer's update splits a surrogate pair, Yjs replaces the halves without reporting that.
+        if (hasSnapshot && changes && applyChanges(last.text, changes) === text) {
+            const since = {changes, update: toBase64(shared.encode(last.stateVector))};
             if (JSON.stringify(since).length <= last.maxLength) return this.#set(key, {...draft, epoch, ...since});
         }
         const state = toBase64(shared.encode());
@@ -107,6 +110,7 @@ export class Drafts {
         // Every update repeats all deletions.
         const {stateVector} = shared;
         this.#snapshot = {key, epoch, text, stateVector, maxLength: longLength + 2 * shared.encode(stateVector).length};
+        shared.trackedChanges = [];
         if (this.#set(key, {...draft, epoch, changes: []})) return true;
         // Earlier changes would garble the new snapshot.
         this.remove({key});

@@ -6,13 +6,13 @@
 //   the update of a keystroke, which is sent at once or never. It runs ahead while an input method composes.
 // - `#saved` is the part that the file is known to have. `#shared` always contains it.
 
-import {GapBuffer, splitsPair} from "./changes.js";
+import {GapBuffer, addChange, splitsPair} from "./changes.js";
 
 /** @typedef {Editing.Change} Change */
 
 /** Everyone seeds with this client ID, so that two who open a version at once create the same items, not two copies. */
 const seedClient = 1;
-const maxUndoSteps = 1_000;
+const [maxUndoSteps, maxTrackedChanges] = [1_000, 1_000];
 /** Peers can't add to a text of this many UTF-16 units. It is far over what can be saved. */
 const maxLength = 4_000_000;
 const [local, remote] = [Symbol("local"), Symbol("remote")];
@@ -62,6 +62,8 @@ export class SharedText {
     isDirty = false;
     /** Whether some of the unsaved changes come from a draft, whose author may still be open in another tab. */
     hasInherited = false;
+    /** @type {Change[] | null} While this is a list, all changes of `text` are added to it. Too many make it null. */
+    trackedChanges = null;
     #Y;
     #visible;
     #shared;
@@ -92,10 +94,19 @@ export class SharedText {
             Y.applyUpdate(this.#shared, update, local);
             onUpdate(update);
         });
+        this.#shared.getText("text").observe(event => this.#track(event));
         this.#shared.on("update", (update, origin) => {
             this.isDirty = true;
             if (origin === remote && !this.#isHeld) Y.applyUpdate(this.#visible, update, remote);
         });
+    }
+
+    #track(event) {
+        const tracked = this.trackedChanges;
+        if (!tracked) return;
+        const changes = changesOf(event.delta);
+        if (tracked.length + changes.length > maxTrackedChanges) this.trackedChanges = null;
+        else for (const change of changes) addChange(tracked, change);
     }
 
     get visibleText() {
