@@ -154,3 +154,41 @@ test("the drafts of two who type at both ends of a text take no comparison, and 
         assert.ok(text === shown && storage.getItem(key).length < 500);
     }
 });
+
+/** Opens a text of 900 KB, and returns the saves of 20 seconds in which the last of the users types. */
+async function typeInLongText(users, prepare = () => {}) {
+    const world = new World(linesOf(9_000));
+    const tabs = [];
+    for (const user of users) {
+        tabs.push(new Tab(world, user));
+        await world.run(1_000);
+    }
+    prepare(tabs.at(-1));
+    for (let key = 0; key < 20; key += 1) {
+        tabs.at(-1).type("x", key);
+        await world.run(1_000);
+    }
+    return {world, tabs, saves: world.counts.saves};
+}
+
+test("a long text is saved at its first change, and then as often as its size allows", async () => {
+    const {world, tabs, saves} = await typeInLongText(["ada", "ben"]);
+    // After 2 and 11 seconds. Ben doesn't take over in between.
+    assert.equal(saves, 2);
+    assert.ok(listDrafts("ben", tabs[1].storage)[0].text === tabs[1].shown);
+    await world.run(2_000);
+    assert.ok(world.text === tabs[1].shown);
+    tabs[0].type("now");
+    tabs[0].session.save();
+    await world.run(300);
+    assert.ok(world.text.endsWith("now"));
+});
+
+for (const [title, users, isFull] of [
+    ["a visitor", [""], false], ["a visitor's peer", ["ada", ""], false], ["a browser without space for the draft", ["ada"], true],
+]) {
+    test(`${title} saves a long text as often as a short one`, async () => {
+        const {saves} = await typeInLongText(users, tab => { tab.storage.isFull = isFull; });
+        assert.ok(saves >= 7, `${saves} saves`);
+    });
+}

@@ -25,7 +25,8 @@ world.save = request => {
     saves.push(request);
     return save(request);
 };
-const tab = new Tab(world, "ada");
+// A link's visitor saves every two seconds however long the text is, which is the most that the server has to bear.
+const tab = new Tab(world, "");
 let draftLength = 0;
 tab.storage.setItem = (key, value) => {
     draftLength += value.length;

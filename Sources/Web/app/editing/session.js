@@ -23,6 +23,8 @@ import {nameToRemember, parseVersion} from "./version.js";
 const [saveMilliseconds, takeoverMilliseconds, maxTakeoverRank] = [2_000, 3_000, 5];
 /** A scan triples the commands of a save, and others may be unable to read the file until it ends. So saves are rarer. */
 const scannedSaveMilliseconds = 4_000;
+/** A save sends the whole text and state. So the next one waits a second for each 100 KB of the file. */
+const savedBytesPerMillisecond = 100;
 const [readMilliseconds, draftMilliseconds, snapshotMilliseconds] = [200, 300, 30_000];
 const [minRetryMilliseconds, maxRetryMilliseconds] = [500, 15_000];
 const maxStateBytes = 4 << 20;
@@ -44,6 +46,8 @@ export class EditingSession extends EventTarget {
     #base;
     /** @type {{id: string, doc: any, content: TextDocument} | null} The save whose response never came. */
     #attempt = null;
+    /** When we last learned of a new save, whoever made it. */
+    #savedAt = -Infinity;
     /** The first digits of the epochs in which peers may still save the changes that we have carried over. */
     #leftEpochs = new Set();
     /** @type {{key: string, text: string, etag?: string}[]} Texts that have yet to become conflict copies. */
@@ -276,6 +280,7 @@ export class EditingSession extends EventTarget {
         if (base.etag !== this.#base.etag) {
             // The wait for those before us begins again, since one of them is evidently saving.
             this.#timers.cancel("save");
+            this.#savedAt = this.#clock.now();
             this.#leftEpochs.clear();
         }
         this.#base = base;
@@ -443,7 +448,7 @@ export class EditingSession extends EventTarget {
             this.#timers.start("read", this.#scanWait.delay ?? readMilliseconds, () => this.#takeTurn({}));
         } else if (isDirty || this.#problem) {
             const rank = Math.min(this.#peers?.rank ?? 0, maxTakeoverRank);
-            const delay = this.#is.scanned ? scannedSaveMilliseconds : saveMilliseconds;
+            const delay = Math.max(this.#is.scanned ? scannedSaveMilliseconds : saveMilliseconds, this.#pause);
             this.#timers.start("save", delay + rank * takeoverMilliseconds, () => this.#takeTurn({saves: true, takesOver: rank > 0}));
         } else {
             this.#timers.cancel("save");
@@ -453,6 +458,14 @@ export class EditingSession extends EventTarget {
         if (status === this.#lastStatus) return;
         this.#lastStatus = status;
         this.#emit("status");
+    }
+
+    /** What is left of the pause after a long text's save. Changes that no lasting draft has don't wait for it. */
+    get #pause() {
+        // A visitor's draft ends with their tab.
+        if (!this.#is.kept || this.#server.user === "" || this.#peers?.hasVisitor) return 0;
+        // The clock may have been set back.
+        return this.content.bytes.length / savedBytesPerMillisecond - Math.max(0, this.#clock.now() - this.#savedAt);
     }
 
     #backoff(failures) {
