@@ -6,13 +6,13 @@
 //   the update of a keystroke, which is sent at once or never. It runs ahead while an input method composes.
 // - `#saved` is the part that the file is known to have. `#shared` always contains it.
 
-import {applyChanges, splitsPair} from "./changes.js";
+import {GapBuffer, addChange, splitsPair} from "./changes.js";
 
 /** @typedef {Editing.Change} Change */
 
 /** Everyone seeds with this client ID, so that two who open a version at once create the same items, not two copies. */
 const seedClient = 1;
-const maxUndoSteps = 1_000;
+const [maxUndoSteps, maxTrackedChanges] = [1_000, 1_000];
 /** Peers can't add to a text of this many UTF-16 units. It is far over what can be saved. */
 const maxLength = 4_000_000;
 const [local, remote] = [Symbol("local"), Symbol("remote")];
@@ -62,6 +62,8 @@ export class SharedText {
     isDirty = false;
     /** Whether some of the unsaved changes come from a draft, whose author may still be open in another tab. */
     hasInherited = false;
+    /** @type {Change[] | null} While this is a list, all changes of `text` are added to it. Too many make it null. */
+    trackedChanges = null;
     #Y;
     #visible;
     #shared;
@@ -92,10 +94,19 @@ export class SharedText {
             Y.applyUpdate(this.#shared, update, local);
             onUpdate(update);
         });
+        this.#shared.getText("text").observe(event => this.#track(event));
         this.#shared.on("update", (update, origin) => {
             this.isDirty = true;
             if (origin === remote && !this.#isHeld) Y.applyUpdate(this.#visible, update, remote);
         });
+    }
+
+    #track(event) {
+        const tracked = this.trackedChanges;
+        if (!tracked) return;
+        const changes = changesOf(event.delta);
+        if (tracked.length + changes.length > maxTrackedChanges) this.trackedChanges = null;
+        else for (const change of changes) addChange(tracked, change);
     }
 
     get visibleText() {
@@ -135,16 +146,17 @@ export class SharedText {
      */
     edit(changes) {
         const text = this.#visible.getText("text");
-        let current = text.toString();
+        const current = new GapBuffer(text.toString());
+        const isInPair = (/** @type {number} */ index) => index > 0 && splitsPair(current.slice(index - 1, index + 1), 1);
         this.#visible.transact(() => {
             for (let {from, to, insert} of changes) {
                 // An editor may report 😀 → 😁 as a change of the second unit. Yjs would turn both halves into U+FFFD.
-                if (splitsPair(current, from)) insert = current[--from] + insert;
-                if (splitsPair(current, to)) insert += current[to++];
+                if (isInPair(from)) [from, insert] = [from - 1, current.slice(from - 1, from) + insert];
+                if (isInPair(to)) [to, insert] = [to + 1, insert + current.slice(to, to + 1)];
                 insert = insert.replace(/[\0\p{Cs}]/gu, "\ufffd").replaceAll("\r", "\n");
                 text.delete(from, to - from);
                 text.insert(from, insert);
-                current = applyChanges(current, [{from, to, insert}]);
+                current.apply({from, to, insert});
             }
         }, local);
         this.#history.undoStack.splice(0, this.#history.undoStack.length - maxUndoSteps);
@@ -199,7 +211,7 @@ export class SharedText {
     /** Records that the file has this document of the same epoch. */
     markSaved(doc) {
         const Y = this.#Y;
-        this.receive(Y.encodeStateAsUpdate(doc));
+        this.receive(Y.encodeStateAsUpdate(doc, this.stateVector));
         this.#saved = doc;
         const saved = Y.snapshot(doc);
         this.isDirty = !Y.equalSnapshots(saved, Y.snapshot(this.#shared));
