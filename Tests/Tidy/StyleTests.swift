@@ -115,6 +115,7 @@ let bans: [Ban] = [
         pattern: #"\bHasher\b|\.hashValue\b"#, reason: "hashes differ between processes",
         allowedIn: [
             "Sources/Edge/Gateway/Leases/ReuseKey.swift", "Sources/Core/Formats/XMLElement.swift",
+            "Sources/Core/Formats/Words/TermList.swift",
             "Sources/Runtime/IORuntime/Tenants/Tenant.swift",
         ]),
     Ban(

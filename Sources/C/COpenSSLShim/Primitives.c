@@ -67,30 +67,59 @@ int holdfast_digest(const EVP_MD *digest, const void *bytes, size_t count, uint8
            EVP_DigestFinal_ex(context, out, NULL) == 1;
 }
 
-// Computes the inner or outer hash of HMAC: the digest of the masked key block and the message.
-static int hmac_pass(const uint8_t key_block[64], uint8_t mask, const void *bytes, size_t count,
-                     uint8_t *out) {
-    SHA256_CTX state;
+// The inner and the outer hash of HMAC after their first block, which depends only on the key.
+typedef struct {
+    SHA256_CTX inner, outer;
+} hmac_key;
+
+static int hmac_begin(const uint8_t key_block[64], uint8_t mask, SHA256_CTX *state) {
     uint8_t masked[64];
     for (size_t i = 0; i < sizeof masked; i++) masked[i] = key_block[i] ^ mask;
-    int done = SHA256_Init(&state) && SHA256_Update(&state, masked, sizeof masked) &&
-               SHA256_Update(&state, bytes, count) && SHA256_Final(out, &state);
+    int done = SHA256_Init(state) && SHA256_Update(state, masked, sizeof masked);
     OPENSSL_cleanse(masked, sizeof masked);
-    OPENSSL_cleanse(&state, sizeof state);
     return done;
 }
 
-int holdfast_hmac_sha256(const void *key, size_t key_count, const void *bytes, size_t count,
-                         uint8_t *out) {
-    uint8_t key_block[64] = {0}, inner[32];
+static int hmac_set_key(const void *key, size_t key_count, hmac_key *out) {
+    uint8_t key_block[64] = {0};
     if (key_count > sizeof key_block) {
         if (!holdfast_digest(holdfast_sha256(), key, key_count, key_block)) return 0;
     } else if (key_count > 0) {
         memcpy(key_block, key, key_count);
     }
-    int done = hmac_pass(key_block, 0x36, bytes, count, inner) &&
-               hmac_pass(key_block, 0x5c, inner, sizeof inner, out);
+    int done = hmac_begin(key_block, 0x36, &out->inner) && hmac_begin(key_block, 0x5c, &out->outer);
     OPENSSL_cleanse(key_block, sizeof key_block);
+    return done;
+}
+
+// Uses up `state`.
+static int hmac_finish(hmac_key *state, const void *bytes, size_t count, uint8_t *out) {
+    uint8_t inner[32];
+    return SHA256_Update(&state->inner, bytes, count) && SHA256_Final(inner, &state->inner) &&
+           SHA256_Update(&state->outer, inner, sizeof inner) && SHA256_Final(out, &state->outer);
+}
+
+int holdfast_hmac_sha256(const void *key, size_t key_count, const void *bytes, size_t count,
+                         uint8_t *out) {
+    hmac_key state;
+    int done = hmac_set_key(key, key_count, &state) && hmac_finish(&state, bytes, count, out);
+    OPENSSL_cleanse(&state, sizeof state);
+    return done;
+}
+
+int holdfast_hmac_sha256_each(const void *key, size_t key_count, const uint8_t *bytes,
+                              const long *ends, size_t count, uint64_t *out) {
+    hmac_key keyed, state;
+    uint8_t code[32];
+    int done = hmac_set_key(key, key_count, &keyed);
+    for (size_t i = 0; done && i < count; i++) {
+        long start = i == 0 ? 0 : ends[i - 1];
+        state = keyed;
+        done = hmac_finish(&state, bytes + start, (size_t)(ends[i] - start), code);
+        if (done) memcpy(&out[i], code, sizeof out[i]);
+    }
+    OPENSSL_cleanse(&keyed, sizeof keyed);
+    OPENSSL_cleanse(&state, sizeof state);
     return done;
 }
 

@@ -30,6 +30,7 @@ package final class DriveAccess: Sendable {
     let thumbnails: ThumbnailDecoder
     let scanner: ScannerCondition
     let rewindPreviews: RewindPreviews
+    let stems: StemCaches
     let logger: Logger
     /// The hashes of uploads whose completion had to read them, in case it is repeated.
     let uploadHashes: TTLCache<[UInt8], UploadParts.Hashes>
@@ -57,6 +58,7 @@ package final class DriveAccess: Sendable {
         self.broadcasts = TTLCache(lifetime: Self.broadcastLifetime, maxEntries: 1)
         self.watchers = DriveWatchers(objects)
         (self.scanner, self.rewindPreviews) = (ScannerCondition(), RewindPreviews())
+        self.stems = StemCaches()
         self.logger = logger
         self.shared = nil
     }
@@ -74,6 +76,7 @@ package final class DriveAccess: Sendable {
         self.broadcasts = drives.broadcasts
         self.watchers = drives.watchers
         (self.scanner, self.rewindPreviews) = (drives.scanner, drives.rewindPreviews)
+        self.stems = drives.stems
         self.logger = drives.logger
         self.shared = drives.asSystem
     }

@@ -267,8 +267,10 @@ package struct DriveSearch: Sendable {
             let bucket = try await self.drives.open(
                 query.drive, deadline: self.groupDeadline(deadline))
             let key = WordKey(bucket)
-            query.tokens = key.tokens(of: snippets.words.terms)
-            query.alternatives = snippets.words.alternatives.map { TokenChoice(key.tokens(of: $0)) }
+            query.tokens = key.tokens(of: TermList(snippets.words.terms))
+            query.alternatives = snippets.words.alternatives.map {
+                TokenChoice(key.tokens(of: TermList($0)))
+            }
         }
         let end = self.drives.environment.now + self.indexingTimeout
         var page = try await self.drives.query(query, deadline: self.groupDeadline(deadline))

@@ -23,6 +23,24 @@ public enum HMACSHA256 {
             bytes.withUnsafeBytes { Self.authenticate($0, key: key) }
         }
     }
+
+    /// Returns the first 8 bytes of the HMAC of each of many messages, as a little-endian number.
+    /// The key is hashed only once, which halves the work for short messages.
+    ///
+    /// - Parameter ends: The offset in `bytes` at which each message ends, and the next begins.
+    public static func truncatedCodes(of bytes: [UInt8], endingAt ends: [Int], key: [UInt8])
+        -> [UInt64]
+    {
+        var start = 0
+        for end in ends {
+            invariant(start <= end && end <= bytes.count, "messages lie within their buffer")
+            start = end
+        }
+        var codes = [UInt64](repeating: 0, count: ends.count)
+        let done = holdfast_hmac_sha256_each(key, key.count, bytes, ends, ends.count, &codes)
+        invariant(done == 1, "computing an HMAC failed")
+        return codes.map { UInt64(littleEndian: $0) }
+    }
 }
 
 /// HMAC with SHA-1 (RFC 2104), for external protocols that require it. HMAC does not depend on

@@ -53,6 +53,11 @@ import Testing
     ])
     func `HMAC-SHA256 gives the values of RFC 4231`(key: [UInt8], message: String, tag: String) {
         #expect(Hex.encode(HMACSHA256.authenticate(Array(message.utf8), key: key)) == tag)
+        let bytes = Array(message.utf8)
+        let ends = [bytes.count, bytes.count, 2 * bytes.count]
+        let codes = HMACSHA256.truncatedCodes(of: bytes + bytes, endingAt: ends, key: key)
+        let first = UInt64(tag.prefix(16), radix: 16)?.byteSwapped
+        #expect(codes.count == 3 && codes[0] == first && codes[2] == first)
     }
 
     /// RFC 5869, test cases 1 and 3 (no salt, no info).

@@ -38,6 +38,11 @@ void holdfast_dual_digest_final(const holdfast_dual_digest *digest, uint8_t *md5
 int holdfast_hmac_sha256(const void *key, size_t key_count, const void *bytes, size_t count,
                          uint8_t *out);
 
+/// Computes the HMAC-SHA256 of `count` consecutive messages, which end at the offsets `ends` of
+/// `bytes`. Stores the first 8 bytes of each in `out`.
+int holdfast_hmac_sha256_each(const void *key, size_t key_count, const uint8_t *bytes,
+                              const long *ends, size_t count, uint64_t *out);
+
 /// Encrypts with AES-256-GCM (NIST SP 800-38D), given a 32-byte key and a 12-byte nonce. Writes
 /// `count` bytes followed by the 16-byte tag to `out`, which may equal `bytes`.
 int holdfast_gcm_seal(const uint8_t *key, const uint8_t *nonce, const void *associated,

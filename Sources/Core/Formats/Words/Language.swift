@@ -23,11 +23,12 @@ enum Language: UInt8, CaseIterable {
     private static let maxLead = 8
     private static let maxCommonWordBytes = 7
 
-    private static let byCommonWord: [[UInt8]: [Language]] = {
-        var languages: [[UInt8]: [Language]] = [:]
+    /// The languages of each common word, by its `key`.
+    private static let byCommonWord: [UInt64: [Language]] = {
+        var languages: [UInt64: [Language]] = [:]
         for language in Language.allCases {
             for word in language.commonWords.splitBytes(separator: " ") {
-                languages[Array(word.utf8), default: []].append(language)
+                languages[Language.key(of: Array(word.utf8)[...]), default: []].append(language)
             }
         }
         return languages
@@ -62,10 +63,9 @@ enum Language: UInt8, CaseIterable {
         var evidence: [[Language]] = []
         while let word = tokenizer.next() {
             guard word.range.count <= Self.maxCommonWordBytes else { continue }
-            var bytes = Array(text[word.range])
-            // A capital may begin a sentence, but on its own it is an initial or a variable.
-            if bytes.count > 1, bytes[0] < 0x80 { bytes[0] |= 0x20 }
-            if let languages = Self.byCommonWord[bytes] { evidence.append(languages) }
+            if let languages = Self.byCommonWord[Self.key(of: text[word.range])] {
+                evidence.append(languages)
+            }
         }
         func count(_ language: Language) -> Int { evidence.count { $0.contains(language) } }
         let lead = Self.allCases.map(count).max() ?? 0
@@ -82,6 +82,14 @@ enum Language: UInt8, CaseIterable {
             evidence.removeAll { $0.contains(best.language) }
         }
         return found
+    }
+
+    /// Returns the bytes of a word of up to `maxCommonWordBytes` as a number.
+    private static func key(of word: ArraySlice<UInt8>) -> UInt64 {
+        var first = word.first ?? 0
+        // A capital may begin a sentence, but on its own it is an initial or a variable.
+        if word.count > 1, first < 0x80 { first |= 0x20 }
+        return word.dropFirst().reduce(UInt64(first)) { $0 << 8 | UInt64($1) }
     }
 
     /// Returns the languages in which to stem a folded word, given those of its text.

@@ -4,21 +4,25 @@ import Primitives
 /// The stemmers of libstemmer, each created when it is first needed.
 struct Stemmers: ~Copyable {
     private var stemmers = [OpaquePointer?](repeating: nil, count: Language.allCases.count)
+    var cache = StemCache()
 
     deinit {
         for stemmer in self.stemmers { sb_stemmer_delete(stemmer) }
     }
 
-    /// Returns the stem of a word in lower case and NFC.
-    mutating func stem(of word: [UInt8], in language: Language) -> [UInt8] {
+    /// Replaces `result` with the stem of a word in lower case and NFC.
+    mutating func stem(of word: [UInt8], in language: Language, into result: inout [UInt8]) {
+        result.removeAll(keepingCapacity: true)
+        if self.cache.find(word, in: language, appendingTo: &result) { return }
         let index = Int(language.rawValue)
         if self.stemmers[index] == nil { self.stemmers[index] = sb_stemmer_new("\(language)", nil) }
         let stemmer = self.stemmers[index]
         invariant(stemmer != nil, "libstemmer has a stemmer for each language")
-        let word = language == .german ? Self.withoutSpelledUmlauts(word) : word
-        let stem = sb_stemmer_stem(stemmer, word, Int32(word.count))
+        let input = language == .german ? Self.withoutSpelledUmlauts(word) : word
+        let stem = sb_stemmer_stem(stemmer, input, Int32(input.count))
         invariant(stem != nil, "libstemmer has memory for a word")
-        return Array(UnsafeBufferPointer(start: stem, count: Int(sb_stemmer_length(stemmer))))
+        result += UnsafeBufferPointer(start: stem, count: Int(sb_stemmer_length(stemmer)))
+        self.cache.add(result, of: word, in: language)
     }
 
     /// Turns "koeln" into "koln", which is also the stem of "köln". The "ue" in "neue" and "quelle"

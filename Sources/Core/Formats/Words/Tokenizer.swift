@@ -9,12 +9,18 @@ struct Tokenizer: ~Copyable {
     }
 
     /// What a word is compared by. None of it has case or accents.
+    ///
+    /// It shares the tokenizer's buffer. Keeping it, or a slice of it, beyond the next call of
+    /// `forms(of:)` therefore costs a copy of that buffer.
     struct Forms {
-        var folded: [UInt8] = []
+        fileprivate let list: TermList
+        fileprivate let indices: Range<Int>
+
+        var folded: ArraySlice<UInt8> { self.list[self.indices.lowerBound] }
         /// The English stem.
-        var term: [UInt8] = []
+        var term: ArraySlice<UInt8> { self.list[self.indices.lowerBound + 1] }
         /// The stems in other languages, each after the raw value of its `Language`.
-        var stems: [[UInt8]] = []
+        var stems: Slice<TermList> { self.list[self.indices.dropFirst(2)] }
     }
 
     private enum Kind {
@@ -28,6 +34,8 @@ struct Tokenizer: ~Copyable {
     /// Longer words are compared by their beginning.
     private static let maxWordBytes = 64
     private static let maxCachedWords = 16 << 10
+    /// Beyond this many forms, `list` and `cache` start over.
+    private static let maxListedForms = 128 << 10
     /// Lets a short text, such as that of a search, have any characters.
     private static let extraFoldedBytes = 4 << 10
 
@@ -37,10 +45,16 @@ struct Tokenizer: ~Copyable {
     /// of it would take ten seconds. No language grows more than Korean, to three times its size.
     private var foldedBytesLeft: Int
     private let languages: [Language]
-    private let isBasic: Bool
-    private var stemmers = Stemmers()
-    /// Recent words by their hash. Most words repeat, and folding takes about 1 µs per byte.
-    private var cache: [(range: Range<Int>, forms: Forms)]
+    let isBasic: Bool
+    var stemmers = Stemmers()
+    /// The forms of the words so far, in the order of the properties of `Forms`.
+    private var list = TermList()
+    /// Recent words by their hash, with their indices in `list`. Most words repeat, and folding
+    /// takes about 1 µs per byte. It is empty until the first call of `forms(of:)`.
+    private var cache: [(range: Range<Int>, forms: Range<Int>)] = []
+    /// Buffers that every word reuses.
+    private var folded: [UInt8] = []
+    private var stem: [UInt8] = []
 
     /// - Parameters:
     ///   - languages: Those in which to stem words in Latin script, besides English.
@@ -50,8 +64,6 @@ struct Tokenizer: ~Copyable {
         self.foldedBytesLeft = 3 * text.count + Self.extraFoldedBytes
         self.languages = languages
         self.isBasic = isBasic
-        self.cache = Array(
-            repeating: (0..<0, Forms()), count: min(text.count / 4 + 1, Self.maxCachedWords))
     }
 
     /// Returns the next word, or `nil` at the end of the text, or once it has grown too much.
@@ -73,41 +85,61 @@ struct Tokenizer: ~Copyable {
 
     /// Returns a word's forms, and whether it is known that an earlier call has returned them.
     mutating func forms(of word: Word) -> (forms: Forms, isRepeated: Bool) {
+        if self.cache.isEmpty || self.list.count > Self.maxListedForms {
+            let count = min(self.text.count / 4 + 1, Self.maxCachedWords)
+            self.cache = Array(repeating: (0..<0, 0..<0), count: count)
+            self.list = TermList()
+        }
         let bytes = self.text[word.range]
         let index = Int(StableHash.of(bytes) % UInt64(self.cache.count))
-        if self.text[self.cache[index].range] == bytes { return (self.cache[index].forms, true) }
-        var (visible, offset) = ([UInt8](), bytes.startIndex)
-        visible.reserveCapacity(Self.maxWordBytes)
-        while offset < bytes.endIndex, visible.count < Self.maxWordBytes {
-            let (kind, width) = self.character(at: offset)
-            if kind != .invisible { visible += bytes[offset..<offset + width] }
-            offset += width
+        let isRepeated = self.text[self.cache[index].range] == bytes
+        if !isRepeated {
+            let first = self.list.count
+            self.listForms(of: bytes)
+            self.cache[index] = (word.range, first..<self.list.count)
         }
-        let spelling = String(repairing: visible)
-        let folded = FoldedName.withoutAccents(spelling)
-        self.foldedBytesLeft -= folded.count
-        var forms = Forms(folded: folded, term: self.stemmers.stem(of: folded, in: .english))
-        if !self.isBasic { forms.stems = self.stems(of: spelling, folded: folded) }
-        self.cache[index] = (word.range, forms)
-        return (forms, false)
+        return (Forms(list: self.list, indices: self.cache[index].forms), isRepeated)
     }
 
-    /// Folds only after stemming, because suffixes such as "ación" and "ый" need their accents.
-    private mutating func stems(of spelling: String, folded: [UInt8]) -> [[UInt8]] {
-        let languages = Language.applying(to: folded, in: self.languages)
-        guard !languages.isEmpty else { return [] }
-        let lowercase = FoldedName.normalized(spelling.lowercased())
-        var stems: [[UInt8]] = []
+    private mutating func listForms(of word: ArraySlice<UInt8>) {
+        let spelling = word.allSatisfy { $0 < 0x80 } ? nil : self.spelling(of: word)
+        self.folded.removeAll(keepingCapacity: true)
+        if let spelling {
+            self.folded += FoldedName.withoutAccents(spelling)
+        } else {
+            // ASCII has only case to lose. Digits have this bit already.
+            for byte in word.prefix(Self.maxWordBytes) { self.folded.append(byte | 0x20) }
+        }
+        self.foldedBytesLeft -= self.folded.count
+        self.list.append(self.folded[...])
+        self.stemmers.stem(of: self.folded, in: .english, into: &self.stem)
+        self.list.append(self.stem[...])
+        let languages = self.isBasic ? [] : Language.applying(to: self.folded, in: self.languages)
+        guard !languages.isEmpty else { return }
+        // Fold only after stemming, because suffixes such as "ación" and "ый" need their accents.
+        let lowercase = spelling.map { FoldedName.normalized($0.lowercased()) } ?? self.folded
         for language in languages {
-            var stem = self.stemmers.stem(of: lowercase, in: language)
+            self.stemmers.stem(of: lowercase, in: language, into: &self.stem)
             // Folding is slow, and mostly a stem is the beginning of a word without accents.
-            if !folded.starts(with: stem) {
-                stem = FoldedName.withoutAccents(String(repairing: stem))
+            if !self.folded.starts(with: self.stem) {
+                self.stem = FoldedName.withoutAccents(String(repairing: self.stem))
             }
             // Turkish takes some words for nothing but suffixes.
-            stems.append([language.rawValue] + (stem.isEmpty ? folded : stem))
+            let stem = self.stem.isEmpty ? self.folded : self.stem
+            self.list.append(stem[...], after: language.rawValue)
         }
-        return stems
+    }
+
+    /// Returns the beginning of a word, without its invisible characters.
+    private func spelling(of word: ArraySlice<UInt8>) -> String {
+        var (visible, offset) = ([UInt8](), word.startIndex)
+        visible.reserveCapacity(Self.maxWordBytes)
+        while offset < word.endIndex, visible.count < Self.maxWordBytes {
+            let (kind, width) = self.character(at: offset)
+            if kind != .invisible { visible += word[offset..<offset + width] }
+            offset += width
+        }
+        return String(repairing: visible)
     }
 
     @inline(__always) private func character(at offset: Int) -> (kind: Kind, width: Int) {

@@ -24,8 +24,8 @@ public struct WordQuery: Sendable {
     /// at most `maxTerms`.
     public private(set) var alternatives: [[[UInt8]]] = []
     /// The bits of the words that have each English stem, and each of `Tokenizer.Forms.stems`.
-    private var masks: [[UInt8]: UInt128] = [:]
-    private var stemMasks: [[UInt8]: UInt128] = [:]
+    private var masks: [ArraySlice<UInt8>: UInt128] = [:]
+    private var stemMasks: [ArraySlice<UInt8>: UInt128] = [:]
     /// The folded words that match as beginnings.
     private var prefixes: [(bytes: [UInt8], bit: UInt128)] = []
     /// The bits of the phrases' first and last words.
@@ -65,16 +65,16 @@ public struct WordQuery: Sendable {
             next = tokenizer.next()
             let isPrefix =
                 !isQuoted && next == nil && !word.isIdeograph && Words.canBePrefix(forms.folded)
-            self.masks[forms.term, default: 0] |= bit
-            for stem in forms.stems { self.stemMasks[stem, default: 0] |= bit }
-            if isPrefix { self.prefixes.append((forms.folded, bit)) }
+            self.masks[Array(forms.term)[...], default: 0] |= bit
+            for stem in forms.stems { self.stemMasks[Array(stem)[...], default: 0] |= bit }
+            if isPrefix { self.prefixes.append((Array(forms.folded), bit)) }
             self.offsets.append(self.offsets.count - first)
             for byte in forms.term.prefix(1) {
                 (self.initials[Int(byte)], self.initials[Int(byte & ~0x20)]) = (true, true)
             }
             self.require(oneOf: Words.alternatives(for: forms, asPrefix: isPrefix))
             if word.isIdeograph, let ideograph { self.require(oneOf: [ideograph + forms.term]) }
-            ideograph = word.isIdeograph ? forms.term : nil
+            ideograph = word.isIdeograph ? Array(forms.term) : nil
         }
         guard self.offsets.count > first else { return }
         self.firstWords |= UInt128(1) << first

@@ -31,12 +31,14 @@ enum TextIndexing {
         if stored == .noSpace { throw DecodeError.lacksResources }
         let chosen = found.item.file?.details.encoding
         guard stored == .missing || (format.text == .plain && chosen != nil) else { return true }
-        let key = WordKey(try await drives.open(item.drive, deadline: drives.stepDeadline))
-        let version = file.head.manifest.version
+        let bucket = try await drives.open(item.drive, deadline: drives.stepDeadline)
+        let filters = FilterBuilder(for: bucket, scope: nil, drives)
+        let (version, revision) = (file.head.manifest.version, Coverage.currentRevision)
+        // A backup may have this content's earlier filter, so the salt differs from that one's too.
+        let salt = version.history ^ version.position ^ StableHash.mix(UInt64(revision))
         let indexed: @Sendable ([UInt8]) -> DerivedContent = { text in
-            var content = Self.content(indexing: text, of: version, key)
-            content.encoding = chosen
-            return content
+            DerivedContent(
+                filter: filters.filter(of: text, salt: salt), revision: revision, encoding: chosen)
         }
         let memory = RequestMemory(pools, on: loop)
         defer { memory.releaseAll() }
@@ -110,17 +112,6 @@ enum TextIndexing {
                 return content
             }
         }
-    }
-
-    /// Returns a result with the filter of a text.
-    private static func content(indexing text: [UInt8], of version: VersionID, _ key: WordKey)
-        -> DerivedContent
-    {
-        let (tokens, revision) = (key.tokens(of: Words.terms(in: text)), Coverage.currentRevision)
-        // A backup may have this content's earlier filter, so the salt differs from that one's too.
-        let salt = version.history ^ version.position ^ StableHash.mix(UInt64(revision))
-        let filter = tokens.isEmpty ? [] : WordFilter(tokens: tokens, salt: salt).bytes
-        return DerivedContent(filter: filter, revision: revision)
     }
 
     /// Returns the result for a file that needs no decoder process.

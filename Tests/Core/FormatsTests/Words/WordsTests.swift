@@ -3,11 +3,16 @@ import Primitives
 import Testing
 
 struct WordsTests {
+    private func terms(in text: [UInt8]) -> [[UInt8]] {
+        var stems = StemCache()
+        return Words.terms(in: text, using: &stems).map { Array($0) }
+    }
+
     /// Returns the snippet with its matches in brackets, and checks that a filter would pass.
     private func search(_ query: String, in text: some Sequence<UInt8>) -> String? {
         let (query, text) = (WordQuery(query), Array(text))
         guard let pieces = query.snippet(in: text) else { return nil }
-        let terms = Set(Words.terms(in: text))
+        let terms = Set(self.terms(in: text))
         #expect(query.alternatives.allSatisfy { !terms.isDisjoint(with: $0) })
         return pieces.enumerated().map { $0 % 2 == 0 ? $1 : "[\($1)]" }.joined()
     }
@@ -19,11 +24,25 @@ struct WordsTests {
         #expect(
             Array(Words.basicTerms(in: Array(text.utf8)).joined(separator: [32]))
                 == Array(terms.utf8))
-        let mixed = Words.terms(in: Array("Die Häusern und der книги ข้าว user1234".utf8))
+        let mixed = self.terms(in: Array("Die Häusern und der книги ข้าว user1234".utf8))
         let all = "die hausern haus hauser und der книги книг ข้ า ข้า ว าว user1234 user"
         #expect(Array(mixed.joined(separator: [32])) == Array(all.utf8))
         #expect(Words.basicTerms(in: Array("ข้าว".utf8)) == [Array("ข้าว".utf8)])
         #expect(StableHash.of(WordFilter(tokens: [1, 2], salt: 3).bytes) == 0x3d08_52e8_8089_9006)
+    }
+
+    @Test func `a cache of stems changes no term, and stops growing`() {
+        // The stems of "happy", "dying" and "koeln" aren't beginnings of these words.
+        let text = Array("Happy dying hoping Koeln Häusern kitabı книги abcdefghijklm x".utf8)
+        let many = (0..<UInt64(20_000)).map { String(StableHash.mix($0) >> 24, radix: 36) }
+        let long = Array(many.joined(separator: " ").utf8)
+        var stems = StemCache()
+        for text in [text, text, long, long, text] {
+            let terms: [[UInt8]] = Words.terms(in: text, using: &stems).map { Array($0) }
+            let isSame = terms == self.terms(in: text) && Set(terms).count == terms.count
+            #expect(isSame)
+        }
+        #expect(stems.sizeBytes == StemCache.maxBytes)
     }
 
     @Test(arguments: [
@@ -119,7 +138,7 @@ struct WordsTests {
         let run = String(repeating: unit, count: PlainText.maxBytes / unit.utf8.count)
         let text = Array("start a\(run) end".utf8)
         #expect(Words.basicTerms(in: text).joined().count < 100)
-        #expect(Words.terms(in: text).joined().count < 300)
+        #expect(self.terms(in: text).joined().count < 300)
         #expect(try #require(self.search("start end", in: text)).utf8.count < 220)
     }
 
@@ -128,7 +147,7 @@ struct WordsTests {
             ["a", " ", "語", "\u{301}", "\0"].map { Array($0.utf8) } + [[0x80], [0xf0], [0xff]]
         for seed: UInt64 in 0..<200 {
             let text = (0..<seed).flatMap { parts[Int(StableHash.mix(seed << 8 | $0) % 8)] }
-            let hasPair = Words.terms(in: text).contains(Array("語語".utf8))
+            let hasPair = self.terms(in: text).contains(Array("語語".utf8))
             #expect((self.search("語語", in: text) != nil) == hasPair)
             let repaired = PlainText.repairing(text)
             #expect(PlainText.utf8(of: repaired, isComplete: true) == repaired)
