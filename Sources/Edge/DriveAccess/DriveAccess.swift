@@ -31,6 +31,8 @@ package final class DriveAccess: Sendable {
     let scanner: ScannerCondition
     let rewindPreviews: RewindPreviews
     let stems: StemCaches
+    /// The memory for `CopyingBody`.
+    let textCopies: FairBudget
     let logger: Logger
     /// The hashes of uploads whose completion had to read them, in case it is repeated.
     let uploadHashes: TTLCache<[UInt8], UploadParts.Hashes>
@@ -59,6 +61,8 @@ package final class DriveAccess: Sendable {
         self.watchers = DriveWatchers(objects)
         (self.scanner, self.rewindPreviews) = (ScannerCondition(), RewindPreviews())
         self.stems = StemCaches()
+        self.textCopies = FairBudget(
+            capacity: UploadIndexing.copyBytes, reserve: UploadIndexing.copyReserveBytes)
         self.logger = logger
         self.shared = nil
     }
@@ -76,7 +80,7 @@ package final class DriveAccess: Sendable {
         self.broadcasts = drives.broadcasts
         self.watchers = drives.watchers
         (self.scanner, self.rewindPreviews) = (drives.scanner, drives.rewindPreviews)
-        self.stems = drives.stems
+        (self.stems, self.textCopies) = (drives.stems, drives.textCopies)
         self.logger = drives.logger
         self.shared = drives.asSystem
     }
@@ -336,9 +340,12 @@ package final class DriveAccess: Sendable {
             quotaBytes: try await self.quotaBytes(for: upload, deadline: deadline))
         var declared = upload.declared
         (declared.wantsSHA256, declared.wantsMD5) = (true, upload.recordsMD5)
+        let indexing = UploadIndexing(self, for: upload.subject)
+        let copying = indexing?.copying(source, of: upload)
         let body = try await bodies.write(
-            source, declared, for: destination, on: loop, deadline: deadline)
-        let file = self.describe(body, attributes: upload.attributes, details: upload.details)
+            copying ?? source, declared, for: destination, on: loop, deadline: deadline)
+        var file = self.describe(body, attributes: upload.attributes, details: upload.details)
+        if let copying { file.text = await indexing?.text(of: file, from: copying, in: bucket) }
         let subject = try await sender.current(deadline: body.commitDeadline)
         func put(_ content: FileContent, as upload: Upload) -> PutFile {
             var put = PutFile(

@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import Formats
 import IORuntime
 import MetaNode
 import Node
@@ -56,8 +57,11 @@ import Testing
             let cursors = try await Array(users.indices).concurrentResults { index -> Int in
                 try await loop.sleep(for: .seconds(index) / Self.writesPerSecond)
                 let user = users[index].at(index % nodeCount)
-                let id = try await user.create("\(names[index])/\(file)", "GIF89a")
+                // Under its final name, a small text would be indexed by its upload.
+                let first = file == "a.txt" ? "a.bin" : file
+                let id = try await user.create("\(names[index])/\(first)", "GIF89a")
                 if file == "a.txt" {
+                    try await user.expect(200, "PATCH files/\(id)", ["name": .text(file)])
                     try await user.grant("viewer", on: id, to: names[(index + 1) % names.count])
                 }
                 guard index % 50 == 0 else { return 0 }

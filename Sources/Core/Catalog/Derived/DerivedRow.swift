@@ -50,6 +50,13 @@ extension Manifests {
             attributes: ObjectAttributes(contentType: type))
     }
 
+    /// Adds the result for a manifest that is its own text, and that this command has created.
+    func addText(_ text: Derivation, of id: ManifestID, in tree: DriveTree) throws(StoreError) {
+        let row = DerivedRow(head: nil, derivation: text, stored: self.entry.version)
+        tree.drive.derived.add(row.sizeBytes, of: .text)
+        try self.entry.add(Tables.derived[tree.name, id, DerivedKind.text], row)
+    }
+
     /// Deletes a manifest's verdict, thumbnails and other derived results, if it has any.
     func deleteDerived(from id: ManifestID, in bucket: BucketName) throws(StoreError) {
         guard try self.entry.anyBucket(bucket)?.isDrive == true else { return }

@@ -88,9 +88,7 @@ import Wire
             try entry.uploads.recordCompletion(stored.head, of: upload, in: name)
         }
         if let imported { return try imported.store(stored, at: found, in: tree, by: self.subject) }
-        let outcome = try tree.store(
-            stored, at: found, self.missingFolders, by: self.subject,
-            mayBeAtomicSave: mayBeAtomicSave)
+        let outcome = try self.store(stored, at: found, in: tree, mayBeAtomicSave: mayBeAtomicSave)
         try self.writeReceipt(for: outcome, in: entry)
         guard case .itemChanged(var located) = outcome else { return outcome }
         try entry.notifications.reportDamage(of: located.item, in: tree)
@@ -178,6 +176,9 @@ extension FoundPath {
     public var checksums: [ObjectChecksum] = []
     public private(set) var attributes = ObjectAttributes()
     public private(set) var details = FileDetails()
+    /// The result of indexing the content as plain text, if the edge has done that already. It
+    /// needs `ClusterVersion.release04`, and only `PutFile` and `PutFiles` use it.
+    public var text: Derivation?
 
     /// Returns the file as the version that the current log entry writes.
     ///

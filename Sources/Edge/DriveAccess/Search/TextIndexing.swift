@@ -8,7 +8,7 @@ import Primitives
 enum TextIndexing {
     /// The text, one byte that shows truncation, and the sizes of the records.
     private static let outputBytes = PlainText.maxBytes + 64
-    private static let smallTextBytes: UInt64 = 128 << 10
+    static let smallTextBytes: UInt64 = 128 << 10
     /// A text, its conversions, and the terms and tokens of its words, if these all differ.
     private static let memoryPerTextByte = 64
 
@@ -58,7 +58,12 @@ enum TextIndexing {
             let bytes = start
             let isComplete = file.head.size <= UInt64(PlainText.maxBytes)
             let content = await drives.environment.blocking(.compute) { () -> DerivedContent in
-                Self.content(ofPlainFile: bytes, isComplete: isComplete, chosen, indexed)
+                let text = PlainFileText(bytes, isComplete: isComplete, chosen: chosen)
+                var content = indexed(text.utf8)
+                // Snippets are cut from the stored text, or from the file if there is none.
+                if text.isExtracted { content.bytes = text.utf8 }
+                content.isTruncated = text.isTruncated
+                return content
             }
             // The result is small, and other texts needn't wait for its commit.
             memory.releaseAll()
@@ -114,40 +119,8 @@ enum TextIndexing {
         }
     }
 
-    /// Returns the result for a file that needs no decoder process.
-    private static func content(
-        ofPlainFile bytes: [UInt8], isComplete: Bool, _ chosen: ChosenEncoding?,
-        _ indexed: ([UInt8]) -> DerivedContent
-    ) -> DerivedContent {
-        let corrected = chosen?.hint.flatMap {
-            DecodedText(bytes, isComplete: isComplete, hint: $0)?.utf8
-        }
-        // The byte order mark overrules a charset that the file itself names.
-        let source = corrected.map { Array("\u{feff}".utf8) + $0 } ?? bytes
-        // Snippets are cut from the stored text, or from the file if there is none.
-        if var readable = ReadableText.utf8(of: source, isComplete: isComplete) {
-            // Copies share this text but not the chosen encoding, so it has both readings.
-            if corrected != nil, let own = ReadableText.utf8(of: bytes, isComplete: isComplete),
-                own != readable
-            {
-                readable += [UInt8(ascii: "\n")] + own
-            }
-            let text = PlainText.repairing(readable)
-            var content = indexed(text)
-            content.bytes = text
-            content.isTruncated = !isComplete || readable.count > content.bytes.count
-            return content
-        }
-        var text = PlainText.utf8(of: bytes, isComplete: isComplete) ?? []
-        // Copies of a file share its filter but not its chosen encoding, so it has both readings.
-        if let corrected, corrected != text { text = corrected + [UInt8(ascii: "\n")] + text }
-        var content = indexed(text)
-        content.isTruncated = !isComplete && !text.isEmpty
-        return content
-    }
-
     /// Returns an extension under which a document's text is read, or `nil` for any other content.
-    private static func documentExtension(for start: [UInt8]) -> String? {
+    static func documentExtension(for start: [UInt8]) -> String? {
         if start.starts(with: "%PDF-".utf8) { return "pdf" }
         if start.starts(with: "PK\u{3}\u{4}".utf8) { return "docx" }
         if start.starts(with: "{\\rtf".utf8) { return "rtf" }
@@ -159,5 +132,41 @@ enum TextIndexing {
             return start[...].containsBytes(name[...])
         }
         return known?.1 ?? "xls"
+    }
+}
+
+/// The text that search finds in a file that needs no decoder process.
+struct PlainFileText {
+    /// Empty for binary content.
+    let utf8: [UInt8]
+    /// Whether encodings or markup were removed, as from a mail.
+    let isExtracted: Bool
+    /// Whether the file has more text.
+    let isTruncated: Bool
+
+    /// - Parameter isComplete: `false` if the file goes on.
+    init(_ bytes: [UInt8], isComplete: Bool, chosen: ChosenEncoding?) {
+        let corrected = chosen?.hint.flatMap {
+            DecodedText(bytes, isComplete: isComplete, hint: $0)?.utf8
+        }
+        // The byte order mark overrules a charset that the file itself names.
+        let source = corrected.map { Array("\u{feff}".utf8) + $0 } ?? bytes
+        if var readable = ReadableText.utf8(of: source, isComplete: isComplete) {
+            // Copies share this text but not the chosen encoding, so it has both readings.
+            if corrected != nil, let own = ReadableText.utf8(of: bytes, isComplete: isComplete),
+                own != readable
+            {
+                readable += [UInt8(ascii: "\n")] + own
+            }
+            let text = PlainText.repairing(readable)
+            (self.utf8, self.isExtracted) = (text, true)
+            self.isTruncated = !isComplete || readable.count > text.count
+            return
+        }
+        var text = PlainText.utf8(of: bytes, isComplete: isComplete) ?? []
+        // Copies of a file share its filter but not its chosen encoding, so it has both readings.
+        if let corrected, corrected != text { text = corrected + [UInt8(ascii: "\n")] + text }
+        (self.utf8, self.isExtracted) = (text, false)
+        self.isTruncated = !isComplete && !text.isEmpty
     }
 }

@@ -24,6 +24,10 @@ package struct FileBatch: Sendable {
         /// See `PutFiles.File.mayBeAtomicSave`.
         package var mayBeAtomicSave = false
         package var plannedMove: PlannedMove?
+        /// See `NewFile.text`.
+        var text: Derivation?
+
+        fileprivate var filterBytes: Int { self.text?.filter.count ?? 0 }
 
         package init(_ bytes: [UInt8], to path: ItemPath) {
             self.path = path
@@ -46,7 +50,8 @@ package struct FileBatch: Sendable {
     package static let largestFileBytes = BodyWriter.largestBatchedBytes
     /// Limits the total size, since the content stays in memory until the command completes.
     private static let maxBytes = 512 << 10
-    /// Limits the size of the paths and inline files. The paths must fit into the head of a call.
+    /// Limits the size of the paths, inline files and filters, which must fit into the head of a
+    /// call.
     private static let maxCarriedBytes = 128 << 10
 
     /// Limits the path components that differ from the previous file's. Each may be a new folder,
@@ -61,13 +66,13 @@ package struct FileBatch: Sendable {
 
     package init(for drives: DriveAccess) { self.inlineBytes = drives.objects.bodies.inlineBytes }
 
-    package var isFull: Bool {
+    package func isTooFull(for file: File) -> Bool {
         self.files.count == CatalogLimits.filesPerCommand || self.sizeBytes >= Self.maxBytes
-            || self.carriedBytes >= Self.maxCarriedBytes
+            || self.carriedBytes + file.filterBytes >= Self.maxCarriedBytes
             || self.distinctNames >= Self.maxDistinctNames
     }
 
-    /// Adds a file whose chunks fit into one row. The batch must not be full.
+    /// Adds a file whose chunks fit into one row. The batch must not be too full for it.
     package mutating func add(_ file: File) {
         let previous = self.files.last?.path
         let names = previous?.start == file.path.start ? previous?.names : nil
@@ -75,7 +80,7 @@ package struct FileBatch: Sendable {
         self.distinctNames += file.path.names.count - shared.count
         self.files.append(file)
         self.sizeBytes += file.bytes.count
-        self.carriedBytes += file.path.encoded.count
+        self.carriedBytes += file.path.encoded.count + file.filterBytes
         if file.bytes.count <= self.inlineBytes { self.carriedBytes += file.bytes.count }
     }
 }
@@ -88,14 +93,15 @@ extension DriveAccess {
         _ files: [FileBatch.File], in drive: BucketName, by subject: Subject,
         on loop: any EventLoop, deadline: Instant
     ) async -> [Result<FileBatch.Outcome, any Error>] {
-        var batches: [FileBatch] = []
+        var (files, deadline, batches) = (files, deadline, [FileBatch]())
+        await UploadIndexing(self, for: subject)?.index(&files, in: drive, deadline: &deadline)
         for file in files {
-            if batches.last?.isFull ?? true { batches.append(FileBatch(for: self)) }
+            if batches.last?.isTooFull(for: file) ?? true { batches.append(FileBatch(for: self)) }
             batches[batches.count - 1].add(file)
         }
         let sender = LiveSubject(subject, self)
         let results = await batches.concurrentResults(limit: FileBatch.maxConcurrency) {
-            batch in
+            [deadline] batch in
             try await self.store(batch, in: drive, by: sender, on: loop, deadline: deadline)
         }
         return zip(batches, results).flatMap {
@@ -277,6 +283,7 @@ extension DriveAccess {
                 var new = self.describe(
                     body, attributes: file.attributes, details: file.details)
                 new.checksums += file.checksums
+                new.text = file.text
                 return PutFiles.File(
                     new, row.content(in: bucket), to: file.path, precondition: file.precondition,
                     mayBeAtomicSave: file.mayBeAtomicSave, plannedMove: file.plannedMove)

@@ -13,6 +13,11 @@ import Wire
         content: DriveSamples.thumbnail.content)
     static let coverDrive = CoverDrive(ada.drive, with: Coverage(revision: 1, indexesText: true))
     static let lookup = DerivedQuery(.pdf, of: ManifestID(rawValue: 9), in: ada.drive)
+    private static let text = Derivation(revision: 2, filter: [1, 2])
+    /// Samples of the formats that carry a text's filter along.
+    static let carriedTexts: [[UInt8]] = [
+        NewFile(size: 1, etag: tag("a"), text: Self.text).encoded
+    ]
 
     /// Returns samples of the fields and cases that older formats have gained.
     static func extendedSamples() throws -> [[UInt8]] {
@@ -116,6 +121,35 @@ import Wire
         try self.cover()
         let file = try self.put(name)
         try expectEqual(self.world.tasks(.text).map(\.item), [file])
+    }
+
+    private func upload(_ name: String, _ text: Derivation?) throws -> PutFiles.File {
+        let plain = self.world.file(path(name), size: 3)
+        var file = plain.file
+        file.text = text
+        return PutFiles.File(file, plain.content, to: plain.path)
+    }
+
+    @Test func `an uploaded text is stored only if background work would store it too`() throws {
+        func put(_ files: PutFiles.File...) throws {
+            try self.world.send(PutFiles(files, in: ada.drive, by: ada))
+        }
+        try self.cover(2, text: false)
+        try put(self.upload("off.txt", Self.text))
+        try expectEqual(self.found(.text, of: "off.txt"), .missing)
+        try self.world.change(self.world.delete(path("off.txt")))
+        try self.cover(2)
+        try put(self.upload("a.txt", Self.text), self.upload("b.bin", Self.text))
+        try expectEqual(self.found(.text, of: "a.txt"), .empty)
+        try expectEqual(self.found(.text, of: "b.bin"), .missing)
+        try expectEqual(self.hasBacklog(), false)
+
+        let (old, chosen) = (Derivation(revision: 1), ChosenEncoding("koi8-r"))
+        try put(
+            self.upload("c.txt", nil), self.upload("d.txt", old),
+            self.upload("e.txt", Derivation(revision: 2, encoding: chosen)),
+            self.upload("f.txt", Self.text))
+        try expectEqual(self.world.tasks(.text).count, 3)
     }
 
     @Test func `old thumbnails stay while their details are refreshed`() throws {

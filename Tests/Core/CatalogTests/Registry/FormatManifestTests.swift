@@ -11,7 +11,7 @@ import Wire
     private static let added: [UInt16: [String]] = [
         ClusterVersion.release01.rawValue: ["command 116 ", "query 115 ", "row 72"],
         ClusterVersion.release04.rawValue: [
-            "query 155 ",
+            "query 155 ", "carried-text ",
             "command 370 ", "command 371 ",
             "command 260 ", "command 261 ", "job-fields ",
             "command 256 ", "command 257 ", "row 55", "group-version ",
@@ -64,6 +64,7 @@ import Wire
     /// The kinds of formats that nodes only send each other. All others are, or may be, stored.
     private static let wireKinds: Set<Substring> = [
         "command", "query", "result", "answer", "awaited-job", "ended-session", "folder-mode",
+        "carried-text",
         "global-index", "grantee", "group-version", "named-claims", "placeholders",
         "readers", "settings-changed", "spelling", "token-choices", "unknown-age", "user-lock",
     ]
@@ -147,6 +148,7 @@ import Wire
         formats += ReadersTests.samples.map { Self.format("readers", $0.encoded) }
         formats += try RecordJobTests.extendedSamples().map { Self.format("job-fields", $0) }
         formats += try DerivedTests.extendedSamples().map { Self.format("derived", $0) }
+        formats += DerivedTests.carriedTexts.map { Self.format("carried-text", $0) }
         formats += HashStateTests.extendedSamples().map { Self.format("hash-state", $0) }
         formats += GlobalIndexTests.extendedSamples.map { Self.format("global-index", $0) }
         formats += results.map { Self.format("result", Array($0.bytes)) }

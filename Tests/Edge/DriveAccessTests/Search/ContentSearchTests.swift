@@ -172,7 +172,10 @@ extension APIClient {
             let other = RequestMemory(pools, on: testbed[0].environment.loops[0])
             let owner = TenantContext(.user("ben"))
             expectTrue(other.reserveNow(.max, for: .buffers, as: owner))
-            try await ben.create("ben/a.txt", start + String(repeating: "walrus ", count: 1_000))
+            // Under its final name, a small text would be indexed by its upload.
+            let text = start + String(repeating: "walrus ", count: 1_000)
+            let file = try await ben.create("ben/a.bin", text)
+            try await ben.expect(200, "PATCH files/\(file)", ["name": "a.txt"])
             try await ben.wait(.seconds(20))
             expectTrue(try await WorkRateTests.backlog(testbed)[0] > 0)
             other.releaseAll()
