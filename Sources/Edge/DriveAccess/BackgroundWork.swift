@@ -11,7 +11,7 @@ import Telemetry
 package final class BackgroundWork: Sendable {
     /// After this long, an assignment's remaining tasks are left for the drive's next turn.
     private static let timeSlice: Duration = .seconds(2)
-    /// How many small text files are indexed at a time, so that their commits share log entries.
+    /// How many small text files are indexed at a time, so that their lookups and reads overlap.
     private static let maxSmallTexts = 8
 
     private let drives: DriveAccess
@@ -23,7 +23,7 @@ package final class BackgroundWork: Sendable {
         uniqueKeysWithValues: WorkKind.allCases.map {
             ($0, FairBudget(capacity: 1, reserve: $0 == .fingerprints || $0 == .scan ? 3 : 1))
         })
-    /// Small texts mostly wait for their commits, so more tenants have a turn at once.
+    /// Small texts mostly wait for other nodes, so more tenants have a turn at once.
     private let smallTextTurns = FairBudget(capacity: 1, reserve: 7)
     private let accepted = Mutex<Set<DriveWork>>([])
 
@@ -40,9 +40,11 @@ package final class BackgroundWork: Sendable {
             let bucket = try await self.drives.open(work.drive, deadline: deadline).bucket
             guard let owner = UserName(bucket.owner.text) else { return }
             TenantContext.current.identify(as: .user(owner.text))
-            let done = await self.indexSmallTexts(of: assignment, owner, on: loop)
+            var (done, results) = await self.indexSmallTexts(of: assignment, owner, on: loop)
             var attempts = done.map { WorkAttempt($0, .done) }
             let rest = assignment.tasks.filter { !done.contains($0) }
+            // The rest may take minutes, for which these texts shouldn't be missing from searches.
+            if !rest.isEmpty { try await self.report([], exchange(&results, with: []), of: work) }
             if !rest.isEmpty, let turns = self.turns[work.kind],
                 let turn = await turns.take(1, on: loop, by: deadline)
             {
@@ -65,37 +67,56 @@ package final class BackgroundWork: Sendable {
                 }
                 turns.release(turn, charging: Int((loop.now - began) / .milliseconds(1)))
             }
-            guard !attempts.isEmpty else { return }
-            _ = try await self.drives.submit(
-                ReportWork(attempts, of: work), deadline: self.drives.stepDeadline)
+            try await self.report(attempts, results, of: work)
         } catch {
             // The leader assigns the tasks again.
         }
     }
 
-    /// Does the tasks that need no decoder and little memory, and returns those that succeeded.
+    private func report(_ attempts: [WorkAttempt], _ results: [StoreDerived], of work: DriveWork)
+        async throws
+    {
+        guard !attempts.isEmpty || !results.isEmpty else { return }
+        do {
+            _ = try await self.drives.submit(
+                ReportWork(attempts, of: work, results: results), deadline: self.drives.stepDeadline
+            )
+        } catch AccessError.diskFull where !results.isEmpty {
+            // That postpones the tasks. Unreported, they would be repeated every two seconds.
+            try await self.report(attempts, [], of: work)
+        }
+    }
+
+    /// Does the tasks that need no decoder and little memory.
+    ///
+    /// - Returns: Those that succeeded, and those of their results that are yet to be stored.
     private func indexSmallTexts(
         of assignment: WorkAssignment, _ owner: UserName, on loop: any EventLoop
-    ) async -> [WorkTask] {
+    ) async -> (done: [WorkTask], results: [StoreDerived]) {
         guard assignment.work.kind == .text,
             let turn = await self.smallTextTurns.take(1, on: loop, by: self.drives.stepDeadline)
-        else { return [] }
+        else { return ([], []) }
         let began = loop.now
         let end = began + Self.timeSlice
         defer {
             self.smallTextTurns.release(turn, charging: Int((loop.now - began) / .milliseconds(1)))
         }
-        let done = await assignment.tasks.concurrentMap(limit: Self.maxSmallTexts) {
-            task -> WorkTask? in
-            guard task.awaits == nil, loop.now < end else { return nil }
+        let outcomes = await assignment.tasks.concurrentMap(limit: Self.maxSmallTexts) {
+            task -> TextIndexing.Outcome in
+            guard task.awaits == nil, loop.now < end else { return .skipped }
             do {
-                let isDone = try await TextIndexing.index(
+                return try await TextIndexing.index(
                     DriveItem(task.item, in: assignment.work.drive), for: owner, self.drives,
                     onlySmallText: true, reserving: self.pools, on: loop)
-                return isDone ? task : nil
-            } catch { return nil }
+            } catch { return .skipped }
         }
-        return done.compactMap { $0 }
+        var (done, results) = ([WorkTask](), [StoreDerived]())
+        for (task, outcome) in zip(assignment.tasks, outcomes) {
+            if case .skipped = outcome { continue }
+            done.append(task)
+            if case .unreported(let result) = outcome { results.append(result) }
+        }
+        return (done, results)
     }
 
     /// Returns `nil` if no task of this kind can be attempted now.

@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import Formats
 import IORuntime
 import ObjectAccess
@@ -6,40 +7,48 @@ import Primitives
 
 /// Extracts the text of files, and stores filters of their words. See ops/design/search.md.
 enum TextIndexing {
+    /// What became of a file.
+    enum Outcome: Sendable {
+        /// It has its result, or needs none.
+        case done
+        /// Its result is small, and left for `ReportWork.results`.
+        case unreported(StoreDerived)
+        /// It needs a turn of its own, since it is large or needs a decoder.
+        case skipped
+    }
+
     /// The text, one byte that shows truncation, and the sizes of the records.
     private static let outputBytes = PlainText.maxBytes + 64
     static let smallTextBytes: UInt64 = 128 << 10
     /// A text, its conversions, and the terms and tokens of its words, if these all differ.
     private static let memoryPerTextByte = 64
 
+    /// Returns whether the cluster's version has `NewFile.text` and `ReportWork.results`. Filters
+    /// are stored without those too, so it doesn't ask for the latest version.
+    static func mayCarryFilters(_ drives: DriveAccess) -> Bool {
+        drives.objects.metadata.cluster.versions.map { $0.current >= .release04 } ?? false
+    }
+
     /// Indexes the current content of a file, if its format has text.
     ///
-    /// - Returns: `false` if `onlySmallText` is set, and the file is large or needs a decoder.
+    /// - Returns: Always `.done`, unless `onlySmallText` is set.
     /// - Throws: `DecodeError`, `OverloadError` without memory, and the errors of `DriveAccess`.
     static func index(
         _ item: DriveItem, for owner: UserName, _ drives: DriveAccess, onlySmallText: Bool = false,
         reserving pools: MemoryPools, on loop: any EventLoop
-    ) async throws -> Bool {
+    ) async throws -> Outcome {
         let drive = drives.drive(item.drive, for: owner.subject)
         let found = try await drive.findEvenIfWithheld(ItemPath(from: item.number))
         var format = found.item.format
-        guard let file = found.object?.ignoringVerdict, let kind = format.text else { return true }
-        if onlySmallText, kind != .plain || file.head.size > Self.smallTextBytes { return false }
+        guard let file = found.object?.ignoringVerdict, let kind = format.text else { return .done }
+        if onlySmallText, kind != .plain || file.head.size > Self.smallTextBytes { return .skipped }
         let stored = try await drives.query(
             DerivedQuery(.text, of: file.head.manifest, in: item.drive),
             deadline: drives.stepDeadline)
         if stored == .noSpace { throw DecodeError.lacksResources }
         let chosen = found.item.file?.details.encoding
-        guard stored == .missing || (format.text == .plain && chosen != nil) else { return true }
-        let bucket = try await drives.open(item.drive, deadline: drives.stepDeadline)
-        let filters = FilterBuilder(for: bucket, scope: nil, drives)
-        let (version, revision) = (file.head.manifest.version, Coverage.currentRevision)
-        // A backup may have this content's earlier filter, so the salt differs from that one's too.
-        let salt = version.history ^ version.position ^ StableHash.mix(UInt64(revision))
-        let indexed: @Sendable ([UInt8]) -> DerivedContent = { text in
-            DerivedContent(
-                filter: filters.filter(of: text, salt: salt), revision: revision, encoding: chosen)
-        }
+        guard stored == .missing || (format.text == .plain && chosen != nil) else { return .done }
+        let indexed = try await Self.indexer(for: file, in: item.drive, chosen, drives)
         let memory = RequestMemory(pools, on: loop)
         defer { memory.releaseAll() }
         var start: [UInt8] = []
@@ -55,22 +64,19 @@ enum TextIndexing {
             }
         }
         if format.text == .plain {
-            let bytes = start
-            let isComplete = file.head.size <= UInt64(PlainText.maxBytes)
+            let (bytes, isComplete) = (start, file.head.size <= UInt64(PlainText.maxBytes))
             let content = await drives.environment.blocking(.compute) { () -> DerivedContent in
-                let text = PlainFileText(bytes, isComplete: isComplete, chosen: chosen)
-                var content = indexed(text.utf8)
-                // Snippets are cut from the stored text, or from the file if there is none.
-                if text.isExtracted { content.bytes = text.utf8 }
-                content.isTruncated = text.isTruncated
-                return content
+                PlainFileText(bytes, isComplete: isComplete, chosen: chosen).content(indexed)
             }
             // The result is small, and other texts needn't wait for its commit.
             memory.releaseAll()
+            if onlySmallText, let result = Self.unreported(content, of: file, in: item, drives) {
+                return .unreported(result)
+            }
             try await drives.storeDerived(content, as: .text, of: file, in: item.drive, on: loop)
-            return true
+            return .done
         }
-        if onlySmallText { return false }
+        if onlySmallText { return .skipped }
         // A decoder may take minutes, and only its output says how much memory is needed.
         memory.releaseAll()
         try await Self.extract(file, format, in: item.drive, drives, memory, on: loop, indexed)
@@ -81,7 +87,34 @@ enum TextIndexing {
                 DerivedContent(revision: 0, encoding: chosen), as: .text, of: file, in: item.drive,
                 on: loop, failure: .damaged)
         }
-        return true
+        return .done
+    }
+
+    /// Returns a function that returns a result with the filter of a file's text.
+    private static func indexer(
+        for file: FoundObject, in drive: BucketName, _ chosen: ChosenEncoding?,
+        _ drives: DriveAccess
+    ) async throws -> @Sendable ([UInt8]) -> DerivedContent {
+        let bucket = try await drives.open(drive, deadline: drives.stepDeadline)
+        let filters = FilterBuilder(for: bucket, scope: nil, drives)
+        let (version, revision) = (file.head.manifest.version, Coverage.currentRevision)
+        // A backup may have this content's earlier filter, so the salt differs from that one's too.
+        let salt = version.history ^ version.position ^ StableHash.mix(UInt64(revision))
+        return { text in
+            DerivedContent(
+                filter: filters.filter(of: text, salt: salt), revision: revision, encoding: chosen)
+        }
+    }
+
+    /// Returns a result as `ReportWork` carries it, or `nil` if it needs a command of its own.
+    private static func unreported(
+        _ content: DerivedContent, of file: FoundObject, in item: DriveItem, _ drives: DriveAccess
+    ) -> StoreDerived? {
+        guard content.bytes.isEmpty, content.filter.count <= ReportWork.maxFilterBytes,
+            Self.mayCarryFilters(drives)
+        else { return nil }
+        return StoreDerived(
+            .text, of: file.head.manifest, in: item.drive, derivation: content.derivation())
     }
 
     /// Waits for the memory to index a text, in the pool that requests use for parsed bodies.
@@ -168,5 +201,14 @@ struct PlainFileText {
         if let corrected, corrected != text { text = corrected + [UInt8(ascii: "\n")] + text }
         (self.utf8, self.isExtracted) = (text, false)
         self.isTruncated = !isComplete && !text.isEmpty
+    }
+
+    /// Returns the file's result, given a function that returns one with the filter of a text.
+    fileprivate func content(_ indexed: ([UInt8]) -> DerivedContent) -> DerivedContent {
+        var content = indexed(self.utf8)
+        // Snippets are cut from the stored text, or from the file if there is none.
+        if self.isExtracted { content.bytes = self.utf8 }
+        content.isTruncated = self.isTruncated
+        return content
     }
 }

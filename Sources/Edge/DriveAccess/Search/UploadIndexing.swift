@@ -1,5 +1,4 @@
 import Catalog
-import ClusterClient
 import Formats
 import IORuntime
 import ObjectAccess
@@ -35,8 +34,7 @@ struct UploadIndexing: Sendable {
 
     /// Returns `nil` until the cluster's version has `NewFile.text`.
     init?(_ drives: DriveAccess, for sender: Subject) {
-        guard let version = drives.objects.metadata.cluster.versions?.current, version >= .release04
-        else { return nil }
+        guard TextIndexing.mayCarryFilters(drives) else { return nil }
         (self.drives, self.scope) = (drives, sender.scope)
     }
 

@@ -13,6 +13,12 @@ struct DerivedContent: Sendable {
     /// The revision for which the filter was built, which an upgrade's confirmation may outdate.
     var revision: UInt16?
     var encoding: ChosenEncoding?
+
+    func derivation(failure: DecodeFailure? = nil) -> Derivation {
+        Derivation(
+            revision: self.revision ?? Coverage.currentRevision, failure: failure,
+            isTruncated: self.isTruncated, filter: self.filter, encoding: self.encoding)
+    }
 }
 
 extension DriveAccess {
@@ -72,9 +78,7 @@ extension DriveAccess {
         _ content: DerivedContent, as kind: DerivedKind, of file: FoundObject, in drive: BucketName,
         on loop: any EventLoop, failure: DecodeFailure? = nil
     ) async throws {
-        let derivation = Derivation(
-            revision: content.revision ?? Coverage.currentRevision, failure: failure,
-            isTruncated: content.isTruncated, filter: content.filter, encoding: content.encoding)
+        let derivation = content.derivation(failure: failure)
         let chunks = stride(from: 0, to: content.bytes.count, by: Self.derivedChunkBytes).map {
             Array(content.bytes[$0...].prefix(Self.derivedChunkBytes))
         }

@@ -16,7 +16,14 @@ import Wire
     private static let text = Derivation(revision: 2, filter: [1, 2])
     /// Samples of the formats that carry a text's filter along.
     static let carriedTexts: [[UInt8]] = [
-        NewFile(size: 1, etag: tag("a"), text: Self.text).encoded
+        NewFile(size: 1, etag: tag("a"), text: Self.text).encoded,
+        ReportWork(
+            [], of: DriveWork(.text, in: ada.drive),
+            results: [
+                StoreDerived(
+                    .text, of: ManifestID(rawValue: 9), in: ada.drive, derivation: Self.text)
+            ]
+        ).encoded,
     ]
 
     /// Returns samples of the fields and cases that older formats have gained.
@@ -150,6 +157,18 @@ import Wire
             self.upload("e.txt", Derivation(revision: 2, encoding: chosen)),
             self.upload("f.txt", Self.text))
         try expectEqual(self.world.tasks(.text).count, 3)
+    }
+
+    @Test func `a report stores its results, and ends only the tasks that have one`() throws {
+        try self.cover()
+        for name in ["a.txt", "b.txt"] { try self.put(name) }
+        let attempts = try self.world.tasks(.text).map { WorkAttempt($0, .done) }
+        let work = DriveWork(.text, in: ada.drive)
+        let result = try self.world.storeDerived(.text, of: "a.txt")
+        try self.world.send(ReportWork(attempts, of: work, results: [result]))
+        try expectEqual(self.found(.text, of: "a.txt"), .empty)
+        let backlogs = try DriveWork.backlogs(limit: 9, in: self.world.group.view)
+        expectEqual(backlogs.map(\.backlog.pending), [1])
     }
 
     @Test func `old thumbnails stay while their details are refreshed`() throws {

@@ -8,15 +8,27 @@ import Wire
     public static let rules = CommandRules(
         tag: 219, scope: .dataGroups, proposer: .edge, isIdempotent: true)
     public static let maxTasks = 16
+    /// The largest filter among `results`. `maxTasks` of them must fit into the head of a call.
+    public static let maxFilterBytes = 8 << 10
     public typealias Outcome = AdvanceWork.Outcome
 
     @Label("_") @Limit(Self.maxTasks) public let attempts: [WorkAttempt]
     @Label("of") public let work: DriveWork
+    /// Results without chunks, which are stored first. One that is refused leaves its task undone.
+    /// They need `ClusterVersion.release04`.
+    @Limit(Self.maxTasks) public private(set) var results: [StoreDerived] = []
+
+    private var isWellFormed: Bool {
+        self.results.allSatisfy { $0.drive == self.work.drive && $0.content == nil }
+    }
 
     public var slot: Slot? { self.work.drive.slot }
+    public var grows: Bool { !self.results.isEmpty }
 
     public func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let drive = try entry.tree(of: self.work.drive)?.view else { return .workRecorded }
+        for result in self.results { _ = try result.apply(to: entry) }
+        guard !self.attempts.isEmpty else { return .workRecorded }
         try self.work.update(in: entry) { (cursor) throws(StoreError) in
             for attempt in self.attempts where try self.work.has(attempt.task, in: entry.view) {
                 let next = try self.task(after: attempt, in: drive, entry)
