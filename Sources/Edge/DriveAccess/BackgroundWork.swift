@@ -25,7 +25,8 @@ package final class BackgroundWork: Sendable {
         })
     /// Small texts mostly wait for other nodes, so more tenants have a turn at once.
     private let smallTextTurns = FairBudget(capacity: 1, reserve: 7)
-    private let accepted = Mutex<Set<DriveWork>>([])
+    /// The assignments that this edge has, and whether their tasks are still being attempted.
+    private let accepted = Mutex<[(assignment: WorkAssignment, isRunning: Bool)]>([])
 
     package init(_ drives: DriveAccess, _ pools: MemoryPools, _ registry: MetricsRegistry) {
         self.pools = pools
@@ -34,8 +35,8 @@ package final class BackgroundWork: Sendable {
 
     package func perform(_ assignment: WorkAssignment, on loop: any EventLoop) async {
         let (work, deadline) = (assignment.work, self.drives.stepDeadline)
-        guard self.accepted.withLock({ $0.insert(work).inserted }) else { return }
-        defer { self.accepted.withLock { _ = $0.remove(work) } }
+        guard self.accept(assignment) else { return }
+        defer { self.accepted.withLock { $0.removeAll { $0.assignment == assignment } } }
         do {
             let bucket = try await self.drives.open(work.drive, deadline: deadline).bucket
             guard let owner = UserName(bucket.owner.text) else { return }
@@ -67,9 +68,31 @@ package final class BackgroundWork: Sendable {
                 }
                 turns.release(turn, charging: Int((loop.now - began) / .milliseconds(1)))
             }
+            self.noteAttempted(assignment)
             try await self.report(attempts, results, of: work)
         } catch {
             // The leader assigns the tasks again.
+        }
+    }
+
+    /// Returns `false` for a repeated assignment, and while another of the same work is running.
+    private func accept(_ new: WorkAssignment) -> Bool {
+        self.accepted.withLock { accepted in
+            let isBusy = accepted.contains {
+                $0.assignment == new || ($0.isRunning && $0.assignment.work == new.work)
+            }
+            if !isBusy { accepted.append((new, true)) }
+            return !isBusy
+        }
+    }
+
+    /// Admits the work's next assignment. The leader sends it as soon as it has the report, so it
+    /// may arrive before the report's outcome. If it were ignored, it would return only after 2 s.
+    private func noteAttempted(_ assignment: WorkAssignment) {
+        self.accepted.withLock { accepted in
+            for index in accepted.indices where accepted[index].assignment == assignment {
+                accepted[index].isRunning = false
+            }
         }
     }
 

@@ -2,6 +2,7 @@ import Catalog
 import ClusterClient
 import Consensus
 import Health
+import IORuntime
 import Primitives
 import Synchronization
 import Telemetry
@@ -24,6 +25,8 @@ package final class DutyReports: Sendable {
     private let blockedWork: Gauge
     private let pendingScans: Gauge
     private let work = Mutex<[GroupID: [(kind: WorkKind, backlog: WorkBacklog)]]>([:])
+    /// Wakes each group's `WorkDispatch` when an edge has reported its tasks.
+    let workReported = Mutex<[GroupID: OneShot<Void>]>([:])
     private let repairs = Mutex<[GroupID: RepairProgress]>([:])
     package let mailSent: Counter
     package let mailFailures: Counter

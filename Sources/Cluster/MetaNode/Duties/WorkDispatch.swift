@@ -3,6 +3,7 @@ import ClusterClient
 import IORuntime
 import OrderedStorage
 import Primitives
+import Synchronization
 import Wire
 
 /// Advances the cursors of background work, and assigns their tasks to edges. Drives take turns at
@@ -10,6 +11,8 @@ import Wire
 struct WorkDispatch: LeaderDuty {
     static let name = "background work"
     private static let busyPause: Duration = .milliseconds(100)
+    /// The pause after a report, in which others may arrive for the same step.
+    private static let minPause: Duration = .milliseconds(1)
     private static let drivesPerStep = 128
     /// The assignments of one kind that an edge has at a time. They wait there for their turns, so
     /// that the edge has work until the next step.
@@ -43,6 +46,9 @@ struct WorkDispatch: LeaderDuty {
     func defaultPause() -> Duration { .seconds(1) }
 
     mutating func step() async throws(StoreError) -> Duration? {
+        // Before the snapshot, or a report between the two would wake nobody.
+        let report = OneShot<Void>()
+        self.lead.reports.workReported.withLock { $0[self.lead.group] = report }
         let (before, edges, now) = (self, self.lead.liveEdges, self.lead.now)
         let plan = try await self.lead.read { (view) throws(StoreError) in
             var duty = before
@@ -57,8 +63,30 @@ struct WorkDispatch: LeaderDuty {
             self.lead.cluster.sendToEdge(assigned.edge, assigned.message.encoded, kind: .assignWork)
             self.assigned[index].nextSend = now + Self.resendInterval
         }
-        if !scans.isEmpty, await self.lead.propose(scans) != nil { return Self.busyPause }
-        return self.assigned.isEmpty ? nil : Self.busyPause
+        let hasAdvanced = scans.isEmpty ? false : await self.lead.propose(scans) != nil
+        guard self.hasBacklog else {
+            return hasAdvanced || !self.assigned.isEmpty ? Self.busyPause : nil
+        }
+        _ = await report.receive(on: self.lead.meta.loop, by: self.lead.now + Self.busyPause)
+        return Self.minPause
+    }
+
+    /// Whether tasks probably wait for an edge to report others. The next step then follows the
+    /// report, since a fixed pause would limit the rate. Otherwise the pause lets more cursors
+    /// share a log entry.
+    private var hasBacklog: Bool {
+        self.assigned.count >= Self.assignmentsPerEdge
+            || self.assigned.contains { $0.message.tasks.count == ReportWork.maxTasks }
+    }
+
+    /// Wakes a group's duty if one of the proposals, which have been answered, is a report.
+    static func noteAnswers(
+        to proposals: [ProposeRequest], in group: GroupID, _ reports: DutyReports
+    ) {
+        let hasReport = proposals.contains { proposal in
+            proposal.commands.contains { CatalogCommand.peek($0).tag == ReportWork.rules.tag }
+        }
+        if hasReport { reports.workReported.withLock { $0[group] }?.send(()) }
     }
 
     func end() async { self.lead.reports.noteWork([], of: self.lead.group) }

@@ -185,6 +185,7 @@ extension MetaNode {
         _ requests: [(call: ProposeRequest, tenant: Tenant)], in group: GroupID
     ) async -> [ProposeResponse?] {
         let (requestID, now) = (self.makeRequestID(), self.environment.now)
+        defer { WorkDispatch.noteAnswers(to: requests.map(\.call), in: group, self.dutyReports) }
         return await withTaskCancellationHandler {
             await withUnsafeContinuation { caller in
                 let replies = ProposalReply.make(count: requests.count, to: caller)

@@ -83,6 +83,27 @@ import Testing
         }
     }
 
+    @Test(.ci, arguments: [32, 320])
+    func `background work indexes texts by the batch, and waits for no timer`(count: Int) throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            try await Self.prepare(ben)
+            try await ada.expect(200, "PATCH config/search", ["contents": "off"])
+            try await ben.eventually {
+                try await ben.get("search?content=true&q=a").value("content.searched") == false
+            }
+            try await ben.create((0..<count).map { "\($0).txt" }, in: "ben/notes")
+            try await ada.expect(200, "PATCH config/search", ["contents": "on"])
+            let before = try Self.costs(ben)
+            try await ben.eventually { try Self.costs(ben).bytesRead > before.bytesRead }
+            let began = ben.testbed.simulator.now
+            try await ben.eventually { try await WorkRateTests.backlog(ben.testbed)[0] == 0 }
+            // One assignment in each of the leader's pauses would take 2 s for 320 texts.
+            expectTrue(ben.testbed.simulator.now - began < .milliseconds(1_500))
+            expectTrue(try Self.costs(ben).commands - before.commands <= count / 16 + 6)
+            expectEqual(try await Self.unindexed(ben), 0)
+        }
+    }
+
     @Test func `a text that its upload can't index is left to background work`() throws {
         try APIClient.run(nodeCount: 1) { _, ben in
             try await Self.prepare(ben)
