@@ -191,6 +191,7 @@ extension MetaNode {
         by deadline: Instant? = nil
     ) async -> [ProposeResponse?] {
         let now = self.environment.now
+        defer { WorkDispatch.noteAnswers(to: requests.map(\.call), in: group, self.dutyReports) }
         return await self.wait(in: group, by: deadline) { requestID, caller in
             let replies = ProposalReply.make(count: requests.count, to: caller)
             return .propose(
