@@ -319,7 +319,10 @@ let package = Package(
                 "Formats", "Gateway", "HTTPSyntax", "HTTPTransport", "Health", "IORuntime", "Node",
                 "OrderedStorage", "Placement", "Primitives", "RocksStore", "Settings", "Signing",
                 "StoreNode", "SyncAgent", "SyncPlan", "Telemetry",
-            ], path: "Sources/Programs/holdfast", plugins: ["RecordCommit"]),
+            ], path: "Sources/Programs/holdfast",
+            // The allocator. The package with its unversioned name would bring a profiler too.
+            linkerSettings: [.linkedLibrary(":libtcmalloc_minimal.so.4")],
+            plugins: ["RecordCommit"]),
         .plugin(
             name: "RecordCommit", capability: .buildTool(), path: "ops/packaging/RecordCommit",
             exclude: ["record-commit"]),

@@ -1,7 +1,6 @@
 #define _GNU_SOURCE
 #include "CLinux.h"
 #include "Kernel.h"
-#include <malloc.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -194,15 +193,15 @@ int holdfast_allowed_processors(void) {
     return CPU_COUNT_S(sizeof sets, sets);
 }
 
-void holdfast_keep_large_buffers(void) {
-    // Use one arena, so that any thread can reuse freed memory. With an arena per thread, a node
-    // with a 128 MiB cache used 371 MiB instead of 217 and was no faster.
-    mallopt(M_ARENA_MAX, 1);
-    // The threshold exceeds the largest chunk, so that chunks are allocated from the heap. Free
-    // memory at the top of the heap is returned to the kernel only above the trim threshold.
-    mallopt(M_MMAP_THRESHOLD, 32 << 20);
-    mallopt(M_TRIM_THRESHOLD, 64 << 20);
-    mallopt(M_TOP_PAD, 16 << 20);
+// tcmalloc's interface. Only `holdfast` links it; other programs keep the C library's allocator.
+__attribute__((weak)) int MallocExtension_SetNumericProperty(const char *name, size_t value);
+__attribute__((weak)) void MallocExtension_ReleaseFreeMemory(void);
+
+void holdfast_limit_thread_caches(size_t bytes) {
+    if (MallocExtension_SetNumericProperty == NULL) return;
+    MallocExtension_SetNumericProperty("tcmalloc.max_total_thread_cache_bytes", bytes);
 }
 
-void holdfast_release_free_memory(void) { malloc_trim(0); }
+void holdfast_release_free_memory(void) {
+    if (MallocExtension_ReleaseFreeMemory != NULL) MallocExtension_ReleaseFreeMemory();
+}

@@ -7,7 +7,6 @@
 #include <linux/filter.h>
 #include <linux/landlock.h>
 #include <linux/seccomp.h>
-#include <malloc.h>
 #include <pthread.h>
 #include <sched.h>
 #include <stddef.h>
@@ -282,8 +281,6 @@ size_t allowed_memory_bytes(void) {
 
 /// Limits the growth of the address space, which counts every kind of mapping.
 static bool limit_addresses(rlim_t growth_bytes) {
-    // Each thread's own arena would take 64 MiB of addresses.
-    mallopt(M_ARENA_MAX, 1);
     unsigned long pages;
     FILE *sizes = fopen("/proc/self/statm", "re");
     if (sizes == NULL || fscanf(sizes, "%lu", &pages) != 1 || fclose(sizes) != 0) return false;

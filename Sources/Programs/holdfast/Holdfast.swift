@@ -46,7 +46,7 @@ enum Holdfast {
             Self.exit(usage: "\(name): \(error)", seeAlso: "holdfast \(name) --help")
         }
         Results.begin(isJSON: command.isForOperators && options.isGiven("json"))
-        ResourceLimits.keepLargeBuffers()
+        ResourceLimits.limitThreadCaches()
         RealEnvironment.run(
             loopCount: command.loopCount(options), separatesRoles: command.separatesRoles,
             usesWeakPasswordHashes: Self.weakPasswordHashes()

@@ -204,8 +204,7 @@ public enum ResourceLimits {
         return holdfast_raise_descriptor_limit(&limit) == 0 ? limit : nil
     }
 
-    /// Tunes the allocator to reuse large buffers, for processes that transfer chunks. This halves
-    /// the CPU time of a 1 MiB call between nodes (2.3 to 1.2 ms). Call it once, before starting
-    /// threads.
-    public static func keepLargeBuffers() { holdfast_keep_large_buffers() }
+    /// Halves the free memory that the allocator may keep for single threads, since
+    /// `Environment.releaseFreeMemory` can't return that part.
+    public static func limitThreadCaches() { holdfast_limit_thread_caches(16 << 20) }
 }

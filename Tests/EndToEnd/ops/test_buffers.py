@@ -16,10 +16,10 @@ pytestmark = pytest.mark.ci
 POISON = 0xa5
 
 
-def poisoned_cluster(tmp_path, nodes, **env):
+def poisoned_cluster(tmp_path, nodes, preload=""):
     cluster = Cluster(tmp_path / "cluster", nodes=nodes)
-    # glibc then fills freed memory with this byte, and allocated memory with its complement.
-    cluster.node_env = os.environ | {"MALLOC_PERTURB_": str(POISON)} | env
+    # glibc's allocator takes tcmalloc's place. It fills freed memory with this byte, and allocated memory with its complement.
+    cluster.node_env = os.environ | {"MALLOC_PERTURB_": str(POISON), "LD_PRELOAD": f"{preload} libstdc++.so.6 libc.so.6"}
     return cluster
 
 
@@ -61,7 +61,7 @@ def test_the_poison_reveals_padding_that_is_not_cleared(tmp_path):
     library = tmp_path / "stale-padding.so"
     source = pathlib.Path(__file__).with_name("stale-padding.c")
     subprocess.run(["clang", "-shared", "-fPIC", "-o", library, source], check=True, timeout=60)
-    with poisoned_cluster(tmp_path, nodes=1, LD_PRELOAD=str(library)) as cluster:
+    with poisoned_cluster(tmp_path, nodes=1, preload=library) as cluster:
         user = cluster.add_user()
         user.at(0).send("PUT", f"content/{user.name}/file", os.urandom(300_001), status=201)
         assert has_poisoned_segment(cluster)

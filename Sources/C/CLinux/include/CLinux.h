@@ -227,9 +227,8 @@ uint64_t holdfast_monotonic_time(void);
 int64_t holdfast_wall_time(void);
 /// Raises RLIMIT_NOFILE to its hard limit and stores the new limit.
 int holdfast_raise_descriptor_limit(uint64_t *_Nonnull limit);
-/// Tunes malloc to reuse chunk-sized buffers across threads, instead of returning them to the
-/// kernel and faulting them in again. Call it before starting threads.
-void holdfast_keep_large_buffers(void);
+/// Limits the free memory that the allocator keeps for single threads, in total.
+void holdfast_limit_thread_caches(size_t bytes);
 /// Returns the heap's free pages to the kernel.
 void holdfast_release_free_memory(void);
 /// Returns the number of CPUs in the affinity mask, or else of online CPUs.
