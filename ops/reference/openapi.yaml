@@ -1657,7 +1657,7 @@ paths:
       description: >
         Each change succeeds or fails independently, and its conditions are checked atomically with it. A failed
         condition is 412 `changed`. If a change is malformed, the whole request is rejected, but an invalid name fails
-        only its own change. Consecutive changes with the same action run concurrently; otherwise changes run in order.
+        only its own change. Consecutive changes with the same action may run in any order; otherwise changes run in order.
         All restores run together with the first one, folders before their contents. `delete-permanently` is sensitive,
         and fails with 403 without a recent sign-in.
 

@@ -28,17 +28,46 @@ extension DriveAccess {
             let folder = DriveItem(located.item.folder, in: drive)
             let isLatest = names.insert(Name(folder: folder, key: located.item.name.key)).inserted
             // Each depth has two rounds, shallowest first. The items of one round are restored
-            // concurrently, so those that must lose a contested name wait for the second.
+            // in any order, so those that must lose a contested name wait for the second.
             rounds[2 * located.folders.count + (isLatest ? 0 : 1), default: []].append(index)
         }
         var results = items.map { Result<LocatedItem, any Error>.success($0.located) }
         for (_, round) in rounds.sorted(by: { $0.key < $1.key }) {
-            let restored = await round.concurrentResults(limit: DriveAccess.maxCalls) { index in
-                try await self.drive(items[index].drive, for: subject)
-                    .restoreUnlessPresent(items[index].located.item.number)
+            for batch in round.batches(of: CatalogLimits.filesPerCommand) {
+                let restored = await self.restore(
+                    together: batch.map {
+                        DriveItem(items[$0].located.item.number, in: items[$0].drive)
+                    }, by: subject)
+                for (index, result) in zip(batch, restored) { results[index] = result }
             }
-            for (index, result) in zip(round, restored) { results[index] = result }
         }
+        return results
+    }
+
+    /// Restores items under their own names with one command. Each that is refused gets a second
+    /// attempt by itself, which may choose another name.
+    private func restore(
+        together items: [DriveItem], by subject: Subject
+    ) async -> [Result<LocatedItem, any Error>] {
+        // An earlier round may have restored an item's folder, or the item along with it.
+        var results = await UserDrives(of: subject, self, deadline: self.stepDeadline).find(items)
+        var (deleted, moves) = ([Int](), [ChangeItems.Change]())
+        for case (let index, .success(let found)) in results.enumerated() where !found.isPresent {
+            let drive = self.drive(items[index].drive, for: subject)
+            deleted.append(index)
+            moves.append(.move(drive.restoration(of: found, as: found.item.name)))
+        }
+        var refused: [Int] = []
+        let moved = await self.change(all: moves, deadline: self.stepDeadline)
+        for (index, result) in zip(deleted, moved) {
+            results[index] = result
+            if case .failure(let error) = result, error is DriveRefusal { refused.append(index) }
+        }
+        let again = await refused.concurrentResults(limit: DriveAccess.maxCalls) { index in
+            try await self.drive(items[index].drive, for: subject)
+                .restoreUnlessPresent(items[index].number)
+        }
+        for (index, result) in zip(refused, again) { results[index] = result }
         return results
     }
 }

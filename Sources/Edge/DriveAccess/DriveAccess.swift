@@ -142,13 +142,17 @@ package final class DriveAccess: Sendable {
     package func change<C: Command>(
         _ command: C, deadline: Instant
     ) async throws -> LocatedItem where C.Outcome == DriveOutcome {
-        let outcome = try await self.submit(command, deadline: deadline)
-        switch outcome {
-        case .itemChanged(let item): return item
-        case .driveRefused(let refusal): throw refusal
-        case .bucketReplaced, .chunkMarkedForDeletion:
-            throw AccessError.broken("unexpected outcome of a command without content")
-        }
+        try await self.submit(command, deadline: deadline).changedItem()
+    }
+
+    /// Submits changes in batches. Each has the result that `change` would give it, and they may
+    /// take effect in any order.
+    ///
+    /// - Returns: Each item's new state or its error, in the order of the changes.
+    package func change(
+        all changes: [ChangeItems.Change], deadline: Instant
+    ) async -> [Result<LocatedItem, any Error>] {
+        await BatchedChanges(drives: self, deadline: deadline).submit(changes)
     }
 
     /// The default number of calls that one request has in flight. A group commits them in batches.

@@ -162,6 +162,27 @@ package struct DriveHandle {
         try await self.checkLocks(toRemove: ItemPath(from: item.number))
     }
 
+    /// Returns those of some items that pass `checkRemoval`, with two calls for all of them.
+    func removable(among items: [Item]) async -> [Item] {
+        let lookups = Set(items.map(\.folder)).sorted().map {
+            ItemQuery(ItemPath(from: $0), in: self.name, for: self.subject)
+        }
+        let folders = await self.access.query(all: lookups, deadline: self.deadline())
+        var editable = Set<ItemNumber>()
+        for case .success(let folder) in folders where folder.role >= .editor {
+            editable.insert(folder.item.number)
+        }
+        let now = self.access.clusterTime
+        let queries = items.map {
+            LocksQuery(ItemPath(from: $0.number), in: self.name, for: self.subject, at: now)
+        }
+        let locks = await self.access.query(all: queries, deadline: self.deadline())
+        return zip(items, locks).compactMap { item, locks in
+            guard case .success(let locks) = locks else { return nil }
+            return locks.allowsRemoving && editable.contains(item.folder) ? item : nil
+        }
+    }
+
     // MARK: Changing
 
     /// Creates a folder. With `createsParents` it behaves like `mkdir -p`.
@@ -181,14 +202,13 @@ package struct DriveHandle {
     package func move(
         _ source: ItemPath, to target: ItemPath, createsParents: Bool = false,
         replaces: Bool = false, precondition: ItemPrecondition = .none,
-        readers: ReadersCondition? = nil, mayRestore: Bool = false
+        mayRestore: Bool = false
     ) async throws -> LocatedItem {
         let precondition = precondition == .none && !mayRestore ? .present : precondition
         return try await self.change(
             MoveItem(
                 source, to: target, in: self.name, by: self.subject,
-                createsParents: createsParents, replaces: replaces, precondition: precondition,
-                readers: readers))
+                createsParents: createsParents, replaces: replaces, precondition: precondition))
     }
 
     /// Moves and deletes items all at once, or not at all.
@@ -203,40 +223,40 @@ package struct DriveHandle {
     /// - Parameters:
     ///   - version: The version to copy, or `nil` for the current one. Copying an old version
     ///     onto its own file restores it.
-    ///   - details: The copy's details, or `nil` to keep the source's.
     ///   - precondition: Applies to the target.
     @discardableResult
     package func copyFile(
         _ source: ItemPath, version: VersionID? = nil, to target: ItemPath,
-        createsParents: Bool = false, details: FileDetails? = nil,
-        precondition: ItemPrecondition = .none, before plannedMove: PlannedMove? = nil
+        createsParents: Bool = false, precondition: ItemPrecondition = .none
     ) async throws -> LocatedItem {
-        var copy = CopyFile(
-            source, version: version, to: target, in: self.name, by: self.subject,
-            missingFolders: createsParents ? .created : .refused, precondition: precondition)
-        (copy.details, copy.plannedMove) = (details, plannedMove)
-        return try await self.change(copy)
+        try await self.change(
+            CopyFile(
+                source, version: version, to: target, in: self.name, by: self.subject,
+                missingFolders: createsParents ? .created : .refused, precondition: precondition))
     }
 
     /// Moves an item to the trash.
     @discardableResult
     package func delete(
-        _ path: ItemPath, precondition: ItemPrecondition = .none, requiresUnshared: Bool = false
+        _ path: ItemPath, precondition: ItemPrecondition = .none
     ) async throws -> LocatedItem {
         try await self.change(
-            DeleteItem(
-                path, in: self.name, by: self.subject, precondition: precondition,
-                requiresUnshared: requiresUnshared))
+            DeleteItem(path, in: self.name, by: self.subject, precondition: precondition))
     }
 
     /// Restores a deleted item to its former folder, or to the nearest ancestor that still exists.
     /// A user who sees nothing above a shared folder restores to that folder.
     package func restore(_ located: LocatedItem, as name: ItemName) async throws -> LocatedItem {
+        try await self.change(self.restoration(of: located, as: name))
+    }
+
+    /// Returns the command that `restore` submits.
+    func restoration(of located: LocatedItem, as name: ItemName) -> MoveItem {
         let folder = located.folders.prefix { $0.isPresent }.last?.number ?? located.top
         // Someone else may have restored and moved it since `located` was read.
-        return try await self.move(
-            ItemPath(from: located.item.number), to: ItemPath(from: folder, [name]),
-            precondition: .absent)
+        return MoveItem(
+            ItemPath(from: located.item.number), to: ItemPath(from: folder, [name]), in: self.name,
+            by: self.subject, precondition: .absent)
     }
 
     /// Permanently deletes an item that is in the trash.

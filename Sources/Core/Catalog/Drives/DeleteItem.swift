@@ -35,7 +35,11 @@ import Wire
             top = folder
             folders.removeLast()
         }
-        if self.isMoved { tree.allowance.noteMove(of: top) }
+        if self.isMoved {
+            tree.allowance.noteMove(of: top)
+            // A file without shares is deleted without the revocation that would have marked it.
+            top.isLeaving = true
+        }
         let deleted = try tree.delete(top, in: folders, by: self.subject.user)
         if tree.atomicSave.isRedundantBackup(top) { tree.markPurged(deleted) }
         return try tree.report(deleted, in: folders, for: self.subject, as: .deleted)

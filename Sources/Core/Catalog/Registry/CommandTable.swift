@@ -126,6 +126,7 @@ public enum CommandTable {
         SetFileMetadata.self,
         MoveItem.self,
         RearrangeItems.self,
+        ChangeItems.self,
         CopyFile.self,
         DeleteItem.self,
         PurgeItem.self,

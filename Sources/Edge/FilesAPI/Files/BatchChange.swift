@@ -57,6 +57,10 @@ struct BatchChange: Sendable {
         self.readers != nil || self.plannedMove != nil || self.requiresUnshared
     }
 
+    /// Whether it is a copy that must not replace a file. One does so only if the client asks for
+    /// that, or names the file's state.
+    var needsFreeName: Bool { self.verb == .copy && self.precondition == .none && !self.replaces }
+
     /// - Throws: 400 if the change is malformed.
     init(_ change: Requests.Change, isAtomic: Bool) throws {
         guard let verb = Verb(rawValue: change.action) else {
@@ -99,6 +103,35 @@ struct BatchChange: Sendable {
             self.target = ItemPath(from: target.path.start, folders + target.path.names)
         }
         self.version = try change.versionID.map(VersionOperations.id)
+    }
+
+    /// Returns the command for a new folder, a move, a copy or a deletion.
+    func command(by subject: Subject) -> ChangeItems.Change {
+        switch self.verb {
+        case .createFolder:
+            return .createFolder(CreateFolder(self.path, in: self.drive, by: subject))
+        case .move:
+            // Without a condition, a move that races with a deletion would undo it.
+            return .move(
+                MoveItem(
+                    self.path, to: self.target, in: self.drive, by: subject,
+                    replaces: self.replaces,
+                    precondition: self.precondition == .none ? .present : self.precondition,
+                    readers: self.readers))
+        case .copy:
+            return .copy(
+                CopyFile(
+                    self.path, version: self.version, to: self.target, in: self.drive, by: subject,
+                    precondition: self.needsFreeName ? .absent : self.precondition,
+                    details: self.details, plannedMove: self.plannedMove))
+        case .delete:
+            return .delete(
+                DeleteItem(
+                    self.path, in: self.drive, by: subject, precondition: self.precondition,
+                    requiresUnshared: self.requiresUnshared))
+        case .put, .setAttributes, .restore, .purge:
+            brokenInvariant("this action isn't part of a ChangeItems")
+        }
     }
 
     /// Refuses what only an atomic batch can have, or what only another batch can.

@@ -183,7 +183,7 @@ struct BatchOperations: Sendable {
         }
     }
 
-    /// Runs consecutive changes with the same action concurrently, and these groups in order. All
+    /// Runs consecutive changes with the same action together, and these groups in order. All
     /// restores run with the first one, so that no file is restored before its folder.
     private func perform(_ changes: [BatchChange], by sender: LiveSubject) async -> [Outcome] {
         var runs: [[Int]] = []
@@ -228,11 +228,13 @@ struct BatchOperations: Sendable {
     }
 
     private func perform(run changes: [BatchChange]) async -> [Outcome] {
-        if changes[0].verb == .put { return await self.put(changes, in: changes[0].drive) }
         let items: [Result<LocatedItem, any Error>]
-        if changes[0].verb == .restore {
+        switch changes[0].verb {
+        case .put: return await self.put(changes, in: changes[0].drive)
+        case .restore:
             items = await self.restore(changes.map { DriveItem($0.path.start, in: $0.drive) })
-        } else {
+        case .createFolder, .move, .copy, .delete: items = await self.change(changes)
+        case .setAttributes, .purge:
             items = await changes.concurrentResults(limit: DriveAccess.maxCalls) { change in
                 try await self.perform(change)
             }
@@ -289,32 +291,23 @@ struct BatchOperations: Sendable {
         return results
     }
 
-    private func perform(_ change: BatchChange) async throws -> LocatedItem {
-        let (path, precondition) = (change.path, change.precondition)
-        let drive = self.drives.drive(change.drive, for: self.subject, deadline: self.deadline)
-        switch change.verb {
-        case .put, .restore: brokenInvariant("puts and restores must run as a group")
-        case .createFolder: return try await drive.createFolder(path)
-        case .setAttributes:
-            return try await drive.setDetails(
-                change.details ?? FileDetails(), of: path, precondition: precondition)
-        case .move:
-            return try await drive.move(
-                path, to: change.target, replaces: change.replaces, precondition: precondition,
-                readers: change.readers)
-        case .copy:
-            // A copy replaces a file only if the client asks for that, or names the file's state.
-            let needsFreeName = precondition == .none && !change.replaces
-            do {
-                return try await drive.copyFile(
-                    path, version: change.version, to: change.target, details: change.details,
-                    precondition: needsFreeName ? .absent : precondition, before: change.plannedMove
-                )
-            } catch DriveRefusal.changed where needsFreeName { throw DriveRefusal.nameTaken }
-        case .delete:
-            return try await drive.delete(
-                path, precondition: precondition, requiresUnshared: change.requiresUnshared)
-        case .purge: return try await drive.purge(path.start)
+    /// Applies changes that have a `BatchChange.command`.
+    private func change(_ changes: [BatchChange]) async -> [Result<LocatedItem, any Error>] {
+        let results = await self.drives.change(
+            all: changes.map { $0.command(by: self.subject) }, deadline: self.deadline)
+        return zip(changes, results).map { change, result in
+            result.mapError { error in
+                change.needsFreeName && error as? DriveRefusal == .changed
+                    ? DriveRefusal.nameTaken : error
+            }
         }
+    }
+
+    /// Sets an item's attributes, or deletes it permanently.
+    private func perform(_ change: BatchChange) async throws -> LocatedItem {
+        let drive = self.drives.drive(change.drive, for: self.subject, deadline: self.deadline)
+        if change.verb == .purge { return try await drive.purge(change.path.start) }
+        return try await drive.setDetails(
+            change.details ?? FileDetails(), of: change.path, precondition: change.precondition)
     }
 }

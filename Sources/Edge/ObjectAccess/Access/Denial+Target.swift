@@ -49,9 +49,24 @@ extension Denial.Target: CustomStringConvertible {
     }
 }
 
+extension Command {
+    /// Returns the command, or the last change of a batch, that a drive has denied to its subject.
+    func denied(in outcome: Outcome) -> (any Sendable)? {
+        if let scoped = self as? any ScopedCommand { return scoped.isDenied(outcome) ? self : nil }
+        guard let batch = self as? ChangeItems,
+            case .itemsChanged(let outcomes)? = outcome as? ChangeItems.Outcome
+        else { return nil }
+        let denied = zip(batch.changes, outcomes).filter { change, outcome in
+            guard case .driveRefused = outcome else { return false }
+            return change.command.isDenied(outcome)
+        }
+        return denied.last?.0.command
+    }
+}
+
 extension ScopedCommand {
     /// Returns whether an outcome says that the subject can't see or may not change the item.
-    func isDenied(_ outcome: Any) -> Bool {
+    fileprivate func isDenied(_ outcome: Any) -> Bool {
         [DriveRefusal.forbidden, .noSuchItem].contains {
             self.outcome(refusedFor: $0) == outcome as? Outcome
         }

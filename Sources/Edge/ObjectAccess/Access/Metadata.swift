@@ -42,9 +42,7 @@ package struct Metadata: Sendable {
             if C.self != OpenUpload.self, C.self != PutPart.self, C.self != KeepParts.self {
                 authorization.noteWrite()
             }
-            if (command as? any ScopedCommand)?.isDenied(outcome) == true {
-                authorization.noteRefusal(of: command)
-            }
+            if let denied = command.denied(in: outcome) { authorization.noteRefusal(of: denied) }
             return outcome
         } catch {
             // The closure above can only throw a `ClusterError`, so it reports a revocation as

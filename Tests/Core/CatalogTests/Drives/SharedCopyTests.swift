@@ -131,6 +131,15 @@ extension DriveWorld {
         try self.expect(isPresent: true, isTied: true)
     }
 
+    @Test func `a copy outlives an original that a batch has moved to another drive`() throws {
+        let deletion = DeleteItem(
+            path("trip/a"), in: ada.drive, by: Subject(ada, isHarmless: true), isMoved: true,
+            requiresUnshared: true)
+        try self.world.send(ChangeItems([.delete(deletion)], in: ada.drive))
+        try expectNil(self.world.item(path("trip/a")))
+        try self.expect(isPresent: true, isTied: false)
+    }
+
     @Test(arguments: [Act.editCopy, .moveCopy, .restoreCopy, .moveShare, .restoreShare])
     func `a copy that the user has changed outlives its original`(act: Act) throws {
         try self.perform(act)

@@ -13,6 +13,7 @@ import Wire
         let commands: [any Command] = [
             work.advance, work.report, FingerprintTests.recordHash, FingerprintTests.recordIDs,
             FingerprintTests.recordCancellation, SharedCopyTests.record, RearrangeTests.sample,
+            ChangeItemsTests.sample,
             DerivedTests.store, DerivedTests.coverDrive, SaveTextTests.sample,
             AdmitVisitor(to: path("a"), in: ada.drive, by: ada),
             CoverNewDrives(with: Coverage(revision: 2, indexesText: true, checksHashes: true)),

@@ -13,6 +13,7 @@ import Wire
         ClusterVersion.release04.rawValue: [
             "query 155 ",
             "command 370 ", "command 371 ",
+            "command 391 ",
             "command 260 ", "command 261 ", "job-fields ",
             "command 256 ", "command 257 ", "row 55", "group-version ",
             "row 147", "row 148",

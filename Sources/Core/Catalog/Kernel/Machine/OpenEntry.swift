@@ -176,6 +176,15 @@ public final class OpenEntry {
         return result
     }
 
+    /// Applies a command within the running one, whose budget it uses and which its abort rolls
+    /// back. Meanwhile it is the `command`, so that every rule sees its type and its subject.
+    func run<Part: Command>(part: Part) throws(StoreError) -> Part.Outcome {
+        let whole = self.command
+        self.command = part
+        defer { self.command = whole }
+        return try part.apply(to: self)
+    }
+
     /// Makes new versions follow those of a slot, for a command that spans several slots.
     ///
     /// - Returns: Whether the group owns the slot.
