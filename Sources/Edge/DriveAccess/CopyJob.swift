@@ -9,13 +9,15 @@ import Primitives
 /// a job of its own. A part that fails is cleaned up, and those that are done stay done. The job
 /// goes on after a failure that concerns only that part, such as a name that is taken.
 ///
+/// Items are first offered to a `CopyBatch`, 128 at a time. What that leaves is copied one by one.
+///
 /// For example, ada moves 120 photos to a team, whose drive is full after 57. Those are in the
 /// team's drive and in her trash, and the job's error names the 58th. If its edge had crashed
 /// instead, another would go on with `DriveJob.remaining`, and know by their `JobMark` the copies
 /// that the first has made since it last wrote the record.
 struct CopyJob: Sendable {
-    /// The number of files that are copied concurrently.
-    private static let maxConcurrency = 8
+    /// The number of files that are copied concurrently, if each goes alone.
+    static let maxConcurrency = 8
 
     private let record: JobRecord
     /// Bound to the job's credential.
@@ -27,6 +29,10 @@ struct CopyJob: Sendable {
     /// How far a part has come.
     private struct Progress {
         var created: ItemNumber?
+        /// Whether the copy is complete, so that a move may have deleted the source.
+        var isCopied = false
+        /// The other files of its batch whose deletion has failed without a refusal.
+        var othersInDoubt = 0
         /// The item at which it has failed, if that is below its source.
         var failedName: ItemName?
         var skipped = SkippedFiles()
@@ -50,6 +56,9 @@ struct CopyJob: Sendable {
         }
     }
 
+    /// How a selected item has ended.
+    private typealias PartEnd = (number: ItemNumber, failure: Failure?)
+
     init(_ record: JobRecord, _ drives: DriveAccess, for subject: Subject, on loop: any EventLoop) {
         var subject = subject
         subject.job = record.job.isMarked ? record.job.id : nil
@@ -67,6 +76,10 @@ struct CopyJob: Sendable {
     private func drive(_ name: BucketName) async throws -> DriveHandle {
         let subject = try await self.current()
         return self.drives.drive(name, for: subject)
+    }
+
+    private func batch(of job: DriveJob) -> CopyBatch {
+        CopyBatch(job: job, drives: self.drives, user: self.live, loop: self.loop)
     }
 
     /// Runs the job, and records its end. Returns the copy, or the folder that has a selection's.
@@ -88,34 +101,23 @@ struct CopyJob: Sendable {
 
     private func run(selectionOf job: DriveJob) async -> Result<ItemNumber, Failure> {
         var reported: Failure?
-        for batch in job.remaining.batches(of: Self.maxConcurrency) where reported?.isFatal != true
-        {
-            var results: [(number: ItemNumber, failure: Failure?)] = []
-            var (files, folders) = ([DriveJob](), [DriveJob]())
-            let found = await batch.concurrentResults { try await self.part($0, of: job) }
-            for (number, result) in zip(batch, found) {
-                switch result {
-                case .success(nil): results.append((number, nil))
-                case .success(let part?):
-                    if part.isFolder { folders.append(part.job) } else { files.append(part.job) }
-                case .failure(let error):
-                    results.append((number, Failure(error: error, text: DriveJobs.reason(error))))
-                }
-            }
-            // A folder copies its own files concurrently.
-            for (parts, limit) in [(files, Self.maxConcurrency), (folders, 1)] {
-                let ends = await parts.concurrentMap(limit: limit) { await self.run($0) }
-                for (part, end) in zip(parts, ends) {
-                    var failure: Failure?
-                    if case .failure(let reason) = end { failure = reason }
-                    results.append((part.source.number, failure))
-                }
-            }
+        func note(_ ends: [PartEnd]) {
             // Parts that have failed remain, so an edge that resumes the job learns of them too.
-            let done = results.filter { $0.failure == nil }.map(\.number)
+            let done = Set(ends.filter { $0.failure == nil }.map(\.number))
             self.record.update { $0.remaining.removeAll(where: done.contains) }
-            let failures = results.compactMap(\.failure)
+            let failures = ends.compactMap(\.failure)
             reported = failures.first(where: \.isFatal) ?? reported ?? failures.first
+        }
+        for numbers in job.remaining.batches(of: CatalogLimits.filesPerCommand)
+        where reported?.isFatal != true {
+            let files = await self.auditedFiles(forBatchAmong: numbers, of: job)
+            let ends = await self.run(together: files, of: job)
+            note(ends)
+            let (audited, ended) = (Set(files.map(\.number)), Set(ends.map(\.number)))
+            for group in numbers.filter({ !ended.contains($0) }).batches(of: Self.maxConcurrency)
+            where reported?.isFatal != true {
+                note(await self.run(each: group, of: job, audited: audited))
+            }
         }
         guard let reported else {
             // An edge that has stopped may not have recorded its last items.
@@ -128,57 +130,152 @@ struct CopyJob: Sendable {
         return .failure(Failure(error: reported.error, text: "\(count). \(reported.text)"))
     }
 
-    /// Returns the part for a selected item, or `nil` if the previous edge has moved it.
-    private func part(
-        _ number: ItemNumber, of job: DriveJob
-    ) async throws -> (job: DriveJob, isFolder: Bool)? {
+    /// Returns the selected files that a batch may take, and audits that they leave their drive.
+    private func auditedFiles(forBatchAmong numbers: [ItemNumber], of job: DriveJob) async -> [Item]
+    {
+        let drive: DriveHandle
+        // The error comes again when the first item is looked up alone.
+        do { drive = try await self.drive(job.source.drive) } catch { return [] }
+        let queries = numbers.map {
+            ItemQuery(ItemPath(from: $0), in: drive.name, for: drive.subject)
+        }
+        let answers = await self.drives.query(all: queries, deadline: self.drives.stepDeadline)
+        var files: [Item] = []
+        for case .success(let found) in answers
+        where found.located.isPresent && !found.item.isFolder {
+            if self.batch(of: job).takes(found.item) { files.append(found.item) }
+        }
+        if job.isMove, files.count > 1 { files = await drive.removable(among: files) }
+        guard files.count > 1 else { return [] }
+        if drive.name != job.target.drive {
+            self.drives.reads.noteCopy(of: files, in: drive.name, by: drive.subject, on: self.loop)
+        }
+        return files
+    }
+
+    /// Takes files through the steps of `run` together. Those that a batch doesn't copy get no end.
+    private func run(together files: [Item], of job: DriveJob) async -> [PartEnd] {
+        let copies = await self.batch(of: job).copy(
+            files.map { ($0, ItemPath(from: job.target.number, [$0.name])) })
+        let copied = zip(files, copies).filter { $0.1 != nil }
+        let originals = copied.map { $0.0 }
+        guard !originals.isEmpty else { return [] }
+        var (errors, isReported) = ([(any Error)?](repeating: nil, count: copied.count), false)
+        do {
+            try await self.report(originals)
+            isReported = true
+            if job.isMove {
+                errors = await self.drives.deleteMoved(
+                    files: originals, in: job.source.drive, by: try await self.current())
+            }
+        } catch { errors = originals.map { _ in error } }
+        let inDoubt = errors.count { $0 != nil && !($0 is DriveRefusal) }
+        return await zip(copied, errors).concurrentMap(limit: Self.maxConcurrency) {
+            [isReported] (copied, error) -> PartEnd in
+            let (file, copy) = copied
+            guard let error else { return (file.number, nil) }
+            let progress = Progress(created: copy, isCopied: isReported, othersInDoubt: inDoubt - 1)
+            let part = Self.part(for: file, of: job)
+            let failure = await self.fail(part, with: error, after: progress)
+            return (file.number, failure)
+        }
+    }
+
+    /// Runs selected items concurrently, each by itself.
+    ///
+    /// - Parameter audited: The items whose copy is in the audit log already.
+    private func run(
+        each numbers: [ItemNumber], of job: DriveJob, audited: Set<ItemNumber>
+    ) async -> [PartEnd] {
+        var ends: [PartEnd] = []
+        var (files, folders) = ([DriveJob](), [DriveJob]())
+        let found = await numbers.concurrentResults {
+            try await self.source($0, of: job, isAudited: audited.contains($0))
+        }
+        for (number, result) in zip(numbers, found) {
+            switch result {
+            case .success(nil): ends.append((number, nil))
+            case .success(let item?):
+                let part = Self.part(for: item, of: job)
+                if item.isFolder { folders.append(part) } else { files.append(part) }
+            case .failure(let error):
+                ends.append((number, Failure(error: error, text: DriveJobs.reason(error))))
+            }
+        }
+        // A folder copies its own files concurrently.
+        for (parts, limit) in [(files, Self.maxConcurrency), (folders, 1)] {
+            let results = await parts.concurrentMap(limit: limit) { await self.run($0) }
+            for (part, result) in zip(parts, results) {
+                var failure: Failure?
+                if case .failure(let reason) = result { failure = reason }
+                ends.append((part.source.number, failure))
+            }
+        }
+        return ends
+    }
+
+    /// Returns a selected item, or `nil` if the previous edge has moved it.
+    private func source(
+        _ number: ItemNumber, of job: DriveJob, isAudited: Bool
+    ) async throws -> Item? {
         let drive = try await self.drive(job.source.drive)
         let source = try await drive.find(ItemPath(from: number)).located
         if !source.isPresent, job.isMove, self.record.isResumed { return nil }
         if job.isMove { try await drive.checkRemoval(of: source.item) }
-        if drive.name != job.target.drive {
+        if drive.name != job.target.drive, !isAudited {
             self.drives.reads.noteCopy(
-                of: source.item, in: drive.name, by: drive.subject, on: self.loop)
+                of: [source.item], in: drive.name, by: drive.subject, on: self.loop)
         }
+        return source.item
+    }
+
+    private static func part(for item: Item, of job: DriveJob) -> DriveJob {
         var part = DriveJob(
-            job.id, of: job.user, started: job.started, source: DriveItem(number, in: drive.name),
-            sourceChange: source.item.change, target: job.target, name: source.item.name,
-            isMove: job.isMove, totalItems: 0, totalBytes: 0)
+            job.id, of: job.user, started: job.started,
+            source: DriveItem(item.number, in: job.source.drive), sourceChange: item.change,
+            target: job.target, name: item.name, isMove: job.isMove, totalItems: 0, totalBytes: 0)
         (part.isMarked, part.selectedCount) = (job.isMarked, job.selectedCount)
-        return (part, source.item.isFolder)
+        return part
     }
 
     // MARK: One source
 
     private func run(_ job: DriveJob) async -> Result<ItemNumber, Failure> {
-        var (progress, isCopied) = (Progress(), false)
+        var progress = Progress()
         do {
             let copy = try await self.copy(job, &progress)
             if let verdict = progress.skipped.first?.verdict {
                 let text = await self.finish(job, without: progress.skipped)
                 return .failure(Failure(error: Denial.partial(.quarantined(verdict)), text: text))
             }
-            isCopied = true
+            progress.isCopied = true
             guard job.isMove else { return .success(copy) }
             try await self.drives.deleteMoved(
                 job.source, unchangedSince: job.sourceChange, by: try await self.current(),
                 isMoved: job.isMarked)
             return .success(copy)
-        } catch {
-            let (whole, name) = (self.record.job, progress.failedName ?? job.name)
-            var text = DriveJobs.reason(error) + ". It stopped at “\(name)”"
-            if job.selectedCount == 0 {
-                text += ", after \(whole.items) of \(whole.totalItems) items"
-            }
-            // After a cluster error, deleting the source may still have succeeded.
-            if isCopied, !(error is DriveRefusal) {
-                text += ". That was copied, but the original may not have been removed"
-            } else if progress.created != nil || self.record.isResumed {
-                let rest = await self.rollBack(job, created: progress.created)
-                text += ". \(rest)"
-            }
-            return .failure(Failure(error: error, text: text))
+        } catch { return .failure(await self.fail(job, with: error, after: progress)) }
+    }
+
+    /// Cleans up after an error, and words it.
+    private func fail(
+        _ job: DriveJob, with error: any Error, after progress: Progress
+    ) async -> Failure {
+        let (whole, name) = (self.record.job, progress.failedName ?? job.name)
+        var text = DriveJobs.reason(error) + ". It stopped at “\(name)”"
+        if job.selectedCount == 0 {
+            text += ", after \(whole.items) of \(whole.totalItems) items"
         }
+        // After a cluster error, deleting the source may still have succeeded.
+        if progress.isCopied, !(error is DriveRefusal) {
+            text += ". That was copied, but the original may not have been removed"
+            let others = progress.othersInDoubt
+            if others > 0 { text += ". The same is true of \(others) more" }
+        } else if progress.created != nil || self.record.isResumed {
+            let rest = await self.rollBack(job, created: progress.created)
+            text += ". \(rest)"
+        }
+        return Failure(error: error, text: text)
     }
 
     /// Ends a job that has copied all but some files, and returns what to say to the user. The copy
@@ -239,12 +336,31 @@ struct CopyJob: Sendable {
             job, like: source.item, at: place, mayExist: isResumed)
         if !isResumed { progress.created = folder }
         try await self.report([source.item])
+        try await self.copyContents(into: folder, job, &progress)
+        return folder
+    }
+
+    /// Walks the source, and lets the entries of small folders share a batch.
+    private func copyContents(
+        into folder: ItemNumber, _ job: DriveJob, _ progress: inout Progress
+    ) async throws {
         var walk = DriveWalk(
             job.source.number, named: "", in: job.source.drive, for: self.live, self.drives)
+        var waiting: [DriveWalk.Entry] = []
         while true {
             let entries = try await walk.next(deadline: self.drives.stepDeadline)
-            if entries.isEmpty { return folder }
-            try await self.copy(entries, into: folder, job, &progress)
+            // An item that has moved may replace an earlier one's copy, which must be there first.
+            if entries.first?.hasMoved ?? true {
+                try await self.copy(exchange(&waiting, with: []), into: folder, job, &progress)
+            }
+            if entries.isEmpty { return }
+            // The content is looked up again, and manifests can be large.
+            waiting += entries.map {
+                DriveWalk.Entry(path: $0.path, item: $0.item, object: nil, hasMoved: $0.hasMoved)
+            }
+            if waiting.count >= CatalogLimits.filesPerCommand || !walk.isListing {
+                try await self.copy(exchange(&waiting, with: []), into: folder, job, &progress)
+            }
         }
     }
 
@@ -260,6 +376,22 @@ struct CopyJob: Sendable {
 
     private func copy(
         _ entries: [DriveWalk.Entry], into folder: ItemNumber, _ job: DriveJob,
+        _ progress: inout Progress
+    ) async throws {
+        // Folders come first, so that an owner-only one has its flag before it has files.
+        let kinds = [entries.filter(\.item.isFolder), entries.filter { !$0.item.isFolder }]
+        for group in kinds.flatMap({ $0.batches(of: CatalogLimits.filesPerCommand) }) {
+            let copies = await self.batch(of: job)
+                .copy(group.map { ($0.item, $0.place(below: folder)) })
+            try await self.report(zip(group, copies).filter { $0.1 != nil }.map { $0.0.item })
+            let rest = zip(group, copies).filter { $0.1 == nil }.map { $0.0 }
+            try await self.copy(each: rest, into: folder, job, &progress)
+        }
+    }
+
+    /// Copies entries concurrently, each by itself, until one fails.
+    private func copy(
+        each entries: [DriveWalk.Entry], into folder: ItemNumber, _ job: DriveJob,
         _ progress: inout Progress
     ) async throws {
         var results: [(place: Int, result: Result<Void, any Error>)] = []
@@ -299,8 +431,7 @@ struct CopyJob: Sendable {
     private func copy(
         _ entry: DriveWalk.Entry, into folder: ItemNumber, _ job: DriveJob
     ) async -> Result<Void, any Error> {
-        let names = entry.path.splitBytes(separator: "/").compactMap { ItemName(String($0)) }
-        let place = ItemPath(from: folder, names)
+        let place = entry.place(below: folder)
         do {
             guard !entry.item.isFolder else {
                 _ = try await self.createFolder(job, like: entry.item, at: place)

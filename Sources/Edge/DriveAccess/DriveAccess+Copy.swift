@@ -136,9 +136,7 @@ extension DriveAccess {
         _ source: DriveItem, unchangedSince change: VersionID, by subject: Subject,
         isMoved: Bool = false
     ) async throws {
-        var subject = subject
-        // Moving many files out of one's own drive isn't reported as a suspicious mass change.
-        subject.isHarmless = source.drive == subject.user.drive
+        let subject = subject.moving(outOf: source.drive)
         let (drive, path) = (self.drive(source.drive, for: subject), ItemPath(from: source.number))
         // The links may take many commands, and the edge may die after any of them. A source that
         // stays without its links is safer than one in the trash that still has them.
@@ -148,6 +146,36 @@ extension DriveAccess {
             DeleteItem(
                 path, in: source.drive, by: subject, precondition: .change(change),
                 isMoved: isMoved))
+    }
+
+    /// Does what `deleteMoved` does for each of some files, which must still have their change
+    /// numbers. Those that have no share to revoke take one command together. The cluster must have
+    /// `ClusterVersion.release04`.
+    ///
+    /// - Returns: Each file's error, or `nil` if it is in the trash.
+    func deleteMoved(
+        files: [Item], in drive: BucketName, by subject: Subject
+    ) async -> [(any Error)?] {
+        let mover = subject.moving(outOf: drive)
+        let deletions = files.map { file -> ChangeItems.Change in
+            invariant(!file.isFolder, "the shares below a folder must be revoked first")
+            return .delete(
+                DeleteItem(
+                    ItemPath(from: file.number), in: drive, by: mover,
+                    precondition: .change(file.change), isMoved: true, requiresUnshared: true))
+        }
+        let results = await self.change(all: deletions, deadline: self.stepDeadline)
+        return await zip(files, results).concurrentMap(limit: CopyJob.maxConcurrency) {
+            (file, result) -> (any Error)? in
+            guard case .failure(let error) = result else { return nil }
+            guard error as? DriveRefusal == .shared else { return error }
+            do {
+                try await self.deleteMoved(
+                    DriveItem(file.number, in: drive), unchangedSince: file.change, by: subject,
+                    isMoved: true)
+                return nil
+            } catch { return error }
+        }
     }
 
     /// Revokes the links and grants in a move's source. Without `change`, it does nothing unless
@@ -211,7 +239,7 @@ extension DriveAccess {
         // Content is leaving the source drive, whose audit log must show that, once for a whole
         // folder. The target drive's log records the new files.
         if !copy.isPart {
-            self.reads.noteCopy(of: item, in: copy.sourceDrive, by: copy.subject, on: loop)
+            self.reads.noteCopy(of: [item], in: copy.sourceDrive, by: copy.subject, on: loop)
         }
         let found = try await self.drive(copy.sourceDrive, for: copy.subject)
             .find(copy.source, withBytes: true)
@@ -248,5 +276,15 @@ extension DriveAccess {
             // A folder's copy goes on without this file.
             throw Denial.quarantined(verdict)
         }
+    }
+}
+
+extension Subject {
+    /// Returns the subject that deletes the originals of a move. Moving many files out of one's own
+    /// drive isn't reported as a suspicious mass change.
+    fileprivate func moving(outOf drive: BucketName) -> Subject {
+        var subject = self
+        subject.isHarmless = drive == self.user.drive
+        return subject
     }
 }

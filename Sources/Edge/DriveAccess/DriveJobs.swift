@@ -118,7 +118,8 @@ package struct DriveJobs: Sendable {
             source.item, in: drive, to: DriveItem(folder.item.number, in: targetDrive), named: name,
             isMove: isMove, totals: (source.item.treeCount, source.item.bytes))
         if drive != targetDrive {
-            self.drives.reads.noteCopy(of: source.item, in: drive, by: self.subject, on: self.loop)
+            self.drives.reads.noteCopy(
+                of: [source.item], in: drive, by: self.subject, on: self.loop)
         }
         return job
     }

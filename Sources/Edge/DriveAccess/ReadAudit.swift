@@ -142,15 +142,17 @@ package final class ReadAudit: Sendable {
         }
     }
 
-    /// Records immediately that a user copied a file or folder to another drive.
+    /// Records immediately that a user copied files or folders to another drive.
     func noteCopy(
-        of item: Item, in drive: BucketName, by subject: Subject, on loop: any EventLoop
+        of items: [Item], in drive: BucketName, by subject: Subject, on loop: any EventLoop
     ) {
         guard let origin = subject.origin else { return }
-        let entry = AuditEntry(
-            .read, by: subject.user, from: origin, at: self.objects.environment.wallClock,
-            item: item.number, name: item.displayName(in: drive))
-        self.note(entry, in: drive, on: loop)
+        let entries = items.map { item in
+            AuditEntry(
+                .read, by: subject.user, from: origin, at: self.objects.environment.wallClock,
+                item: item.number, name: item.displayName(in: drive))
+        }
+        self.record(entries, in: drive, on: loop)
     }
 
     /// Records an entry immediately, without waiting for the result.

@@ -71,6 +71,21 @@ package struct ReadPermission: Sendable {
         }
     }
 
+    /// Requires that the subject, who has just found some files, can still read all of them.
+    init(
+        toRead files: [ContentsQuery.File], in drive: BucketName, for subject: Subject,
+        _ drives: DriveAccess, ending extent: Extent = .request, on loop: any EventLoop
+    ) {
+        self.init(in: drive, for: subject, drives, ending: extent, on: loop) {
+            drives, subject, deadline in
+            guard !files.isEmpty else { return }
+            let query = ContentsQuery(files, in: drive, for: subject, withManifests: false)
+            let page = try await drives.query(query, deadline: deadline)
+            guard page.files.count(where: { $0 != nil }) == files.count else { throw Denial.role }
+            try page.requireReadable()
+        }
+    }
+
     /// Lets the system read content to scan, hash, index or convert it. No user gets the bytes, and
     /// the results have permissions of their own.
     init(forSystemIn drive: BucketName, _ drives: DriveAccess, on loop: any EventLoop) {
@@ -87,9 +102,12 @@ package struct ReadPermission: Sendable {
 
     /// Reads small files together. See `ObjectAccess.read(small:in:on:)`.
     func read(small objects: [FoundObject?]) async throws -> [Result<[UInt8], any Error>?] {
-        try await self.ownCheck?.validate()
+        try await self.validate()
         return await self.objects.read(small: objects, in: self.drive, on: self.loop)
     }
+
+    /// Repeats the check if that is due, unless it belongs to the request.
+    func validate() async throws { try await self.ownCheck?.validate() }
 
     /// Removes the check from the request, once all that was read has been sent.
     func release() { self.objects.metadata.authority.release(self.requirement) }

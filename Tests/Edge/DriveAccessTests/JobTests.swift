@@ -112,6 +112,10 @@ import Testing
         try APIClient.run { ada, ben in
             let lent = try await ada.expect(201, "POST folders", ["path": "ada/lent"]).string("id")
             try await ada.grant("editor", on: lent, to: "ben")
+            // Versions are moved one by one, which leaves time to act during the move.
+            for size in 1...30 {
+                _ = try await ben.request("PUT content/ben/a/slow?parents=true", body: bytes(size))
+            }
             let source = try await Self.folder("ben/a", ben)
             let job = try await Self.start(
                 "PATCH files/\(source.string("id"))", to: "\(lent)/a", ben)
@@ -235,7 +239,8 @@ import Testing
             try await ada.create(["deed"], in: "ada/lent/contracts")
             let (lent, own) = (try await ada.id("ada/lent"), try await ada.id("ada/lent/contracts"))
             try await ada.grant("editor", on: lent, to: "ben")
-            try await ben.create(["deed"] + (0..<200).map { "\($0)" }, in: "ben/a")
+            // Each folder takes a query, which leaves time to act during the copy.
+            try await ben.create(["deed"] + (0..<200).map { "\($0)/x" }, in: "ben/a")
             let job = try await Self.start(
                 "POST files/\(ben.id("ben/a"))/copy", to: "\(lent)/copy", ben)
             while try await ada.request("GET files?path=ada/lent/copy").statusCode == 404 {}

@@ -37,6 +37,29 @@ extension RevocationTests {
         try Self.checkJob(.changePassword, settings)
     }
 
+    @Test(.ci) func `a job stores no batch whose share was revoked while it was read`() throws {
+        try Testbed(ContentCalls.settings).run(within: .seconds(900)) { testbed in
+            let ada = try await APIClient(testbed, "ada")
+            let ben = try await APIClient(testbed, "ben")
+            let text = String(repeating: "x", count: 40_000)
+            try await ada.create(["a.bin", "b.bin"], in: "ada/docs") { _ in text }
+            let folder = try await ada.id("ada/docs")
+            try await ada.grant("viewer", on: folder, to: "ben")
+            ContentCalls.slowDownDisks(testbed)
+            let id = try await ben.expect(
+                202, "POST files/\(folder)/copy", ["path": "ben/docs"],
+                headers: ["Prefer": "respond-async"]
+            ).string("id")
+            try await ben.wait(.milliseconds(200))
+            try await ada.call("DELETE", "/v1/files/\(folder)/grants/ben")
+            try await ben.eventually {
+                try await ben.get("jobs/\(id)").string("status") != "running"
+            }
+            try await ben.get("jobs/\(id)").has(["status": "failed"])
+            try await ben.get("files?path=ben").has(["files": 0])
+        }
+    }
+
     /// Lets ben copy a folder of ada's to his drive, and acts while its one large file is read.
     private static func checkJob(_ event: JobEvent, _ settings: SimulatedClusterSettings) throws {
         try Testbed(settings).run(within: .seconds(900)) { testbed in

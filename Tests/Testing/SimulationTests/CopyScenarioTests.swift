@@ -39,6 +39,7 @@ import Testing
 
     @Test func `a move doesn't take a forged file for its own copy`() throws {
         try self.run(quotaBytes: nil) { fixture in
+            try await fixture.delayLastFile()
             async let forgery: Void = fixture.forgeInCopy()
             let refusal = try await fixture.transfer(isMove: true)
             try await forgery
@@ -203,6 +204,12 @@ private struct CopyFixture: Sendable {
         let path = ItemPath(self.plans.names + [try #require(ItemName("9"))])
         let hash = SHA256.hash(SHA256.hash(bytes(10_000, 9)))
         try await self.put(path, bytes(10_000, 99), in: owner, by: owner, contentHash: hash)
+    }
+
+    /// Gives the last original an old version, so that it is moved after the batch of the others.
+    func delayLastFile() async throws {
+        let path = ItemPath(self.plans.names + [try #require(ItemName("9"))])
+        try await self.put(path, bytes(10_000, 9), in: self.ada, by: self.ada)
     }
 
     /// Puts a forged file into the copy as soon as its folder exists.

@@ -73,6 +73,11 @@ package struct VerdictWait: Sendable {
         return page.files.enumerated().map { withheld.contains($0) ? $1?.awaitingVerdict : $1 }
     }
 
+    /// Returns whether content that an `ItemQuery` has found is neither withheld nor awaited.
+    func allowsReading(_ found: FoundItem) -> Bool {
+        found.scan?.blockingVerdict == nil && !self.awaits(found.object, of: found.item)
+    }
+
     private func awaits(_ file: ListedFile) -> Bool { self.awaits(file.object, of: file.item) }
 
     /// Returns whether a read must wait.

@@ -34,6 +34,12 @@ struct DriveWalk {
             return ContentsQuery.File(self.item.number, reading: object)
         }
 
+        /// Returns the path that the entry has in a copy of the walk's folder.
+        func place(below copy: ItemNumber) -> ItemPath {
+            let names = self.path.splitBytes(separator: "/").compactMap { ItemName(String($0)) }
+            return ItemPath(from: copy, names)
+        }
+
         var isSymbolicLink: Bool {
             self.item.file?.details.isSymbolicLink == true && self.note == nil
         }
@@ -93,6 +99,10 @@ struct DriveWalk {
             self.top = top.map { Entry(path: name, item: $0, object: nil) }
         }
     }
+
+    /// Whether folders are still to be listed, and no item has been found to have moved. Until one
+    /// has, all entries have different paths.
+    var isListing: Bool { !self.places.isEmpty && self.searches.fruitful == 0 }
 
     /// Returns the next entries, or an empty array at the end. New content may make it wait for a
     /// virus scan.

@@ -134,7 +134,8 @@ package final class FileFetch {
         self.audit(readable, by: subject)
         let checked = readable.map { ContentsQuery.File($0.number, reading: $0.content.object) }
         self.permission?.release()
-        self.permission = self.permission(toRead: checked, for: subject)
+        self.permission = ReadPermission(
+            toRead: checked, in: self.drive, for: subject, self.drives, on: self.loop)
     }
 
     /// Records a read of each file, or a single one of their folder if it has several of them. A
@@ -149,20 +150,6 @@ package final class FileFetch {
                 named: (isAlone ? content.name : content.folderName)?.description
                     ?? self.drive.text,
                 in: self.drive, by: subject, on: self.loop)
-        }
-    }
-
-    private func permission(
-        toRead files: [ContentsQuery.File], for subject: Subject
-    ) -> ReadPermission {
-        let drive = self.drive
-        return ReadPermission(in: drive, for: subject, self.drives, on: self.loop) {
-            drives, subject, deadline in
-            guard !files.isEmpty else { return }
-            let query = ContentsQuery(files, in: drive, for: subject, withManifests: false)
-            let page = try await drives.query(query, deadline: deadline)
-            guard page.files.count(where: { $0 != nil }) == files.count else { throw Denial.role }
-            try page.requireReadable()
         }
     }
 }
