@@ -73,15 +73,14 @@ enum CopyCommand {
             var copy = try await DriveCopy(
                 drives, to: destination, sourceCount: sources.count, removing: removing,
                 isFiltered: !filter.choosesAll)
-            var accepted = 0
+            var (lookup, accepted) = (try await DriveLookup(Array(sources), drives), 0)
             status = try await ClientCommand.forEach(zip(options.operands, sources)) { source in
-                let item = try await DriveOperand(source.1, typedAs: source.0, drives)
+                let item = try await lookup.operand(source.1, typedAs: source.0)
                 if let plan = try await copy.run(item) { plans.append(plan) }
                 accepted += 1
             }
-            var rest: [FileDocument] = []
-            let selected = try await ClientCommand.forEach([()]) { rest = try await copy.finish() }
-            let others = try await ClientCommand.forEach(rest) { try await copy.transfer($0) }
+            let selected = try await ClientCommand.forEach([()]) { try await copy.finish() }
+            let others = try await ClientCommand.forEach(copy.rest) { try await copy.transfer($0) }
             status = [status, selected].first { $0 != ExitStatus.success } ?? others
             failed = sources.count - accepted
             guard !plans.isEmpty else { return status }

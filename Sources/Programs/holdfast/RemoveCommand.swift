@@ -76,17 +76,24 @@ enum RemoveCommand {
         for (text, _) in operands where CopyTarget.name(of: text) == nil {
             throw CommandError.usage("refusing to remove '\(text)'")
         }
-        var removed = 0
+        var lookup = try await DriveLookup(operands.map { $0.1 }, drives)
+        var (files, failed) = ([FileDocument](), operands.count)
         let status = try await ClientCommand.forEach(operands) { operand in
             do {
-                let item = try await DriveOperand(operand.1, typedAs: operand.0, drives)
+                let item = try await lookup.operand(operand.1, typedAs: operand.0)
                 guard !item.file.isFolder || options.flag("recursive") else {
                     throw FileClientError.isFolder(item.path)
                 }
-                try await drives.delete(item.file)
+                files.append(item.file)
             } catch FileClientError.noSuchFile where options.flag("force") {}
-            removed += 1
+            failed -= 1
         }
-        return (status, operands.count - removed)
+        let rest = try await drives.delete(all: files)
+        failed += rest.count
+        let others = try await ClientCommand.forEach(rest) { file in
+            try await drives.delete(file)
+            failed -= 1
+        }
+        return (status == ExitStatus.success ? others : status, failed)
     }
 }

@@ -63,6 +63,40 @@ extension DriveClient {
         return true
     }
 
+    /// Copies or moves files into a folder of their own drive, in batches. A file with the same
+    /// name gets a new version.
+    ///
+    /// - Returns: See `change`.
+    func transfer(
+        _ files: [FileDocument], withinDriveTo folder: FileDocument, isMove: Bool
+    ) async throws(FileClientError) -> [FileDocument] {
+        try await self.change(files) { file in
+            Requests.Change(
+                action: isMove ? "move" : "copy", id: file.id, parentID: folder.id, name: file.name,
+                replace: true)
+        }
+    }
+
+    /// Sends a change for each item, in batches. It must be one that can be repeated.
+    ///
+    /// - Returns: The items whose changes aren't known to have succeeded. The caller sends each of
+    ///   them by itself, which also gets the right error for it.
+    func change(
+        _ files: [FileDocument], by change: (FileDocument) -> Requests.Change
+    ) async throws(FileClientError) -> [FileDocument] {
+        guard files.count > 1 else { return files }
+        var rest: [FileDocument] = []
+        for part in files.batches(of: BatchRequest.maxChanges) {
+            var batch = BatchRequest()
+            for file in part { batch.add(change(file)) }
+            do throws(FileClientError) {
+                let results = try await batch.send(about: part[0].path, through: self.edges)
+                for case (let file, .failure) in zip(part, results) { rest.append(file) }
+            } catch .refused { rest += part }
+        }
+        return rest
+    }
+
     /// Copies or moves an item asynchronously (RFC 7240), and waits for that. Returns `false` if a
     /// file would be replaced, which only a synchronous request can do.
     private func runJob(

@@ -101,6 +101,13 @@ extension DriveClient {
         }
     }
 
+    /// Moves files and folders to the trash, in batches.
+    ///
+    /// - Returns: Those that may be left. Pass each to `delete`.
+    package func delete(all files: [FileDocument]) async throws(FileClientError) -> [FileDocument] {
+        try await self.change(files) { Requests.Change(action: "delete", id: $0.id) }
+    }
+
     /// Moves a file or folder to the trash.
     package func delete(_ file: FileDocument) async throws(FileClientError) {
         // A retry after a lost response finds the item already gone.

@@ -10,9 +10,15 @@ package struct DriveCopy: Sendable {
     private let isMove: Bool
     private let isFiltered: Bool
     private let sourceCount: Int
-    /// The sources that `run` has left to `finish`, and the keys of their names.
+    /// What the destination has.
+    private var targets: DriveLookup
+    /// The sources that `run` has left to `finish`: for a job, and for batches of changes.
     private var selection: [FileDocument] = []
-    private var selectedNames: Set<[UInt8]> = []
+    private var batch: [FileDocument] = []
+    /// The sources that `finish` couldn't send together. Pass each to `transfer`.
+    package private(set) var rest: [FileDocument] = []
+    /// The keys of the names in those three lists.
+    private var waitingNames: Set<[UInt8]> = []
 
     /// - Throws: `.notAFolder` if the destination can't take that many sources.
     package init(
@@ -26,9 +32,11 @@ package struct DriveCopy: Sendable {
         self.isMove = removing
         self.isFiltered = isFiltered
         self.sourceCount = sourceCount
+        self.targets = try await DriveLookup(
+            sourceCount, namesIn: destination.withoutTrailingSlash, drives)
     }
 
-    /// Copies or moves one source. If it would take a job of its own, it joins the selection.
+    /// Copies or moves one source, or leaves it to `finish` if it can go with others.
     ///
     /// - Returns: A plan if it must be filtered or merged file by file, and otherwise `nil`.
     package mutating func run(_ item: DriveOperand) async throws(FileClientError) -> CopyPlan? {
@@ -41,7 +49,12 @@ package struct DriveCopy: Sendable {
         if !changesCase, try self.target.contains(item.name, isFolder: file.isFolder) {
             path = path.with(key: path.folderPrefix + file.name)
         }
-        let present = changesCase ? nil : try await self.drives.file(at: path)
+        let (name, isOneOfMany) = (
+            FoldedName.of(file.name), self.sourceCount > 1 && path != self.destination
+        )
+        // As with cp(1), a later source of the same name meets the earlier one's copy.
+        if isOneOfMany, self.waitingNames.contains(name) { try await self.finish(name) }
+        let present = changesCase ? nil : try await self.targets.file(at: path)
         guard present?.id != file.id else { throw .copyOntoItself(item.path) }
         let plan = CopyPlan(from: item.path, to: path)
         guard changesCase || !file.isFolder || !plan.isIntoItself else {
@@ -50,39 +63,63 @@ package struct DriveCopy: Sendable {
         let merges = file.isFolder && present?.isFolder == true
         if self.isFiltered || merges && (!self.isMove || item.name == nil) { return plan }
         let drive = DrivePath(file.id).drive
-        let needsJob = DrivePath(path.description).drive != drive || file.isFolder && !self.isMove
-        if needsJob, self.sourceCount > 1, present == nil, path != self.destination,
+        let isSameDrive = DrivePath(path.description).drive == drive
+        let needsJob = !isSameDrive || file.isFolder && !self.isMove
+        if isOneOfMany, needsJob, present == nil,
             self.selection.first.map({ DrivePath($0.id).drive == drive }) ?? true
         {
-            // As with cp(1), a later source of the same name meets the earlier one's copy.
-            guard self.selectedNames.insert(FoldedName.of(file.name)).inserted else {
-                for file in try await self.finish() { try await self.transfer(file) }
-                return try await self.run(item)
-            }
             self.selection.append(file)
+        } else if isOneOfMany, isSameDrive, !file.isFolder {
+            self.batch.append(file)
         } else {
             try await self.transfer(file, to: path)
+            return nil
         }
+        self.waitingNames.insert(name)
         return nil
     }
 
-    /// Copies or moves the selection, with as few jobs as possible.
-    ///
-    /// - Returns: The sources for which the server has started no job. Pass each to `transfer`.
-    package mutating func finish() async throws(FileClientError) -> [FileDocument] {
-        var rest = self.selection[...]
-        (self.selection, self.selectedNames) = ([], [])
-        guard rest.count > 1, let folder = try await self.drives.file(at: self.destination) else {
-            return Array(rest)
+    /// Copies or moves the waiting sources, with as few requests and jobs as possible. Even if it
+    /// throws, it may have added to `rest`.
+    package mutating func finish() async throws(FileClientError) {
+        let (batch, selection) = (self.batch, self.selection)
+        (self.batch, self.selection) = ([], [])
+        defer { self.waitingNames = Set(self.rest.map { FoldedName.of($0.name) }) }
+        guard batch.count > 1 || selection.count > 1, let folder = try await self.folder() else {
+            self.rest += batch + selection
+            return
         }
-        while !rest.isEmpty {
-            let files = Array(rest.prefix(Requests.Selection.maxCount))
+        self.rest += try await self.drives.transfer(
+            batch, withinDriveTo: folder, isMove: self.isMove)
+        var left = selection[...]
+        while selection.count > 1, !left.isEmpty {
+            let files = Array(left.prefix(Requests.Selection.maxCount))
             guard try await self.drives.transfer(files, into: folder, isMove: self.isMove) else {
                 break
             }
-            rest = rest.dropFirst(files.count)
+            left = left.dropFirst(files.count)
         }
-        return Array(rest)
+        self.rest += left
+    }
+
+    /// Does the same, and makes sure that the source with this name is no longer waiting.
+    private mutating func finish(_ name: [UInt8]) async throws(FileClientError) {
+        try await self.finish()
+        guard let index = self.rest.firstIndex(where: { FoldedName.of($0.name) == name }) else {
+            return
+        }
+        self.waitingNames.remove(name)
+        let file = self.rest.remove(at: index)
+        try await self.transfer(file)
+    }
+
+    /// Returns the destination, and creates it if it is missing. Returns `nil` if that is refused.
+    private func folder() async throws(FileClientError) -> FileDocument? {
+        if let folder = try await self.drives.file(at: self.destination) { return folder }
+        do throws(FileClientError) {
+            try await self.drives.createFolder(self.destination.description)
+        } catch .refused { return nil }
+        return try await self.drives.file(at: self.destination)
     }
 
     /// Copies or moves one source by itself, by default into the destination.

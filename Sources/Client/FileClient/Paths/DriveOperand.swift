@@ -16,10 +16,15 @@ package struct DriveOperand: Sendable {
     package init(
         _ path: RemotePath, typedAs text: String, _ drives: DriveClient
     ) async throws(FileClientError) {
+        try self.init(path, typedAs: text, found: await drives.file(at: path.withoutTrailingSlash))
+    }
+
+    /// - Parameter file: What is at the path, or `nil` if nothing is.
+    init(
+        _ path: RemotePath, typedAs text: String, found file: FileDocument?
+    ) throws(FileClientError) {
         let bare = path.withoutTrailingSlash
-        guard let file = try await drives.file(at: bare), !file.isDeleted else {
-            throw .noSuchFile(path: text)
-        }
+        guard let file, !file.isDeleted else { throw .noSuchFile(path: text) }
         guard file.isFolder || !path.isFolder else { throw .notAFolder(text) }
         self.file = file
         let stored = file.remotePath
