@@ -2,8 +2,9 @@
 
 import pytest
 
-from cli.shell import NOT_FOUND
+from cli.shell import FAILED, NOT_FOUND
 from support.cluster import unique, wait_for
+from support.webdav import lock
 
 
 @pytest.fixture
@@ -46,8 +47,22 @@ def test_a_copy_replaces_files_beside_its_selection(ada, team):
     assert [job["name"] for job in ada.json("jobs")] == ["0.bin and 1 more"]
 
 
+def test_many_named_files_are_copied_moved_and_deleted_around_a_locked_one(ada):
+    paths = create(ada, 40)
+    ada.put("other/0.bin", "last")
+    ada.run("cp", *paths, "other/0.bin", "copies/")
+    assert len(ada.json("ls", "copies")) == 40 and ada.run("cat", "copies/0.bin") == "last"
+    lock(ada.api, paths[20][1:])
+    assert "locked" in ada.stderr(FAILED, "mv", *paths, "moved/")
+    assert len(ada.json("ls", "moved")) == 39 and len(ada.json("ls", "trip")) == 1
+    assert "20.bin" in ada.stderr(NOT_FOUND, "rm", *(path.replace("/trip/", "/moved/") for path in paths))
+    assert ada.json("ls", "moved") == []
+
+
 def test_a_job_is_canceled(ada, team):
-    create(ada, 2_000)
+    # A file with an old version is moved by itself, which leaves time to cancel.
+    for _ in range(2):
+        create(ada, 2_000)
     folder, target = (ada.api.send("GET", f"files?path={path}")["id"] for path in (f"{ada.name}/trip", team[1:-1]))
     job = ada.api.send("POST", "jobs", {"kind": "move", "items": [folder], "parent_id": target}, status=202)
     ada.run("jobs", "cancel", job["id"])

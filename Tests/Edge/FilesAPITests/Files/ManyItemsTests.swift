@@ -1,0 +1,190 @@
+import Catalog
+import FileClient
+import Formats
+import IORuntime
+import MetaNode
+import Node
+import Primitives
+import SimulatedAPI
+import Simulation
+import Synchronization
+import TestSupport
+import Testing
+
+/// Counts a node's commands on items, and the queries of its users.
+private final class ItemWork: Sendable {
+    private static let tags = [
+        ChangeItems.rules, PutFiles.rules, PutFile.rules, CopyFile.rules, MoveItem.rules,
+        DeleteItem.rules, CreateFolder.rules, RevokeNestedShareLinks.rules, RecordAudit.rules,
+    ].map(\.tag)
+
+    private let counts = Mutex((commands: 0, queries: 0))
+
+    init(of user: APIClient) throws {
+        try #require(try user.testbed.node(0).meta).costs.observe { work, tenant, _ in
+            self.counts.withLock { counts in
+                switch work {
+                case .command(let tag): if Self.tags.contains(tag) { counts.commands += 1 }
+                case .query: if tenant != .system { counts.queries += 1 }
+                }
+            }
+        }
+    }
+
+    /// Expects that an operation takes a few commands and queries for each batch of its files.
+    func expectBatches(_ name: String, of count: Int, _ work: () async throws -> Void) async throws
+    {
+        self.counts.withLock { $0 = (0, 0) }
+        try await work()
+        let (commands, queries) = self.counts.withLock { $0 }
+        let batches = count / CatalogLimits.filesPerCommand + 1
+        expectTrue((1...4 + 5 * batches).contains(commands), "\(name): \(commands) commands")
+        expectTrue(queries <= 24 + 8 * batches, "\(name): \(queries) queries")
+    }
+}
+
+extension APIClient {
+    fileprivate func ids(in folder: String) async throws -> [JSONValue] {
+        try await self.get("files/\(self.id(folder))/children?limit=1000").list("files")
+            .compactMap { $0["id"] }
+    }
+
+    /// Applies one action to items in one request, and returns the status for each.
+    fileprivate func apply(_ action: String, to ids: [JSONValue]) async throws -> [Int] {
+        let changes = ids.map { id -> JSONValue in ["action": .text(action), "id": id] }
+        return try await self.expect(200, "POST batch", ["changes": .array(changes)])
+            .list("results").map { $0["problem"]?["status"]?.integer(as: Int.self) ?? 200 }
+    }
+
+    /// Copies or moves a selection, and returns its job once that has ended.
+    fileprivate func run(_ kind: String, _ ids: [JSONValue], into folder: String) async throws
+        -> APIResponse
+    {
+        let selection: JSONValue = [
+            "kind": .text(kind), "items": .array(ids), "parent_id": .text(folder),
+        ]
+        let job = "jobs/\(try await self.expect(202, "POST jobs", selection).string("id"))"
+        try await self.eventually {
+            try await self.wait(.seconds(1))
+            return try await self.get(job).string("status") != "running"
+        }
+        return try await self.get(job)
+    }
+}
+
+/// Copies, moves, deletions and restorations of many items.
+@Suite struct ManyItemsTests {
+    private static func names(_ count: Int) -> [String] { (0..<count).map { "\($0).bin" } }
+
+    @Test(.ci, arguments: [40, 400])
+    func `folders and selections take a few commands and queries per batch`(count: Int) throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            try await ada.createTeam((ben, "editor"))
+            try await ben.create(Self.names(count), in: "ben/a")
+            let (work, folder) = (try ItemWork(of: ben), try await ben.id("ben/a"))
+            let ids = try await ben.ids(in: "ben/a")
+            for action in ["delete", "restore"] {
+                try await work.expectBatches(action, of: count) {
+                    expectEqual(try await ben.apply(action, to: ids), ids.map { _ in 200 })
+                }
+            }
+            try await work.expectBatches("copy", of: count) {
+                try await ben.expect(201, "POST files/\(folder)/copy", ["path": "ben/b"])
+            }
+            let copy = try await ben.id("ben/b")
+            try await work.expectBatches("move", of: count) {
+                try await ben.expect(200, "PATCH files/\(copy)", ["path": "crew/b"])
+            }
+            try await work.expectBatches("selection", of: count) {
+                try await ben.run("move", ids, into: "crew:1").has(["status": "finished"])
+            }
+            try await ben.get("files?path=crew").has(["files": .integer(2 * count)])
+            try await ben.get("files?path=ben").has(["files": 0])
+            for path in ["crew/39.bin", "crew/b/39.bin"] {
+                expectEqual(try await ben.content(path), "39.bin")
+            }
+        }
+    }
+
+    @Test(.ci, arguments: [40, 400])
+    func `the command line copies and moves named files in batches`(count: Int) throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            try await ben.create(Self.names(count), in: "ben/a")
+            let work = try ItemWork(of: ben)
+            for (target, isMove) in [("b/", false), ("c/", true)] {
+                try await work.expectBatches(target, of: count) {
+                    try await ben.withClient { client in
+                        let drives = try #require(client.drives)
+                        let paths = Self.names(count).map {
+                            RemotePath(bucket: "ben", key: "a/\($0)")
+                        }
+                        var lookup = try await DriveLookup(paths, drives)
+                        var copy = try await DriveCopy(
+                            drives, to: RemotePath(bucket: "ben", key: target), sourceCount: count,
+                            removing: isMove, isFiltered: false)
+                        for path in paths {
+                            _ = try await copy.run(lookup.operand(path, typedAs: path.key))
+                        }
+                        try await copy.finish()
+                        expectEqual(copy.rest.count, 0)
+                    }
+                }
+            }
+            for (folder, files) in [("a", 0), ("b", count), ("c", count)] {
+                try await ben.get("files?path=ben/\(folder)").has(["files": .integer(files)])
+            }
+        }
+    }
+
+    @Test func `a refusal in the middle of a batch fails only its own item`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            try await ben.create(Self.names(4), in: "ben/a")
+            let ids = try await ben.ids(in: "ben/a")
+            try await ben.expect(200, "LOCK /dav/ben/a/1.bin", text: DAVClient.lockInfo)
+            expectEqual(try await ben.apply("delete", to: ids), [200, 423, 200, 200])
+            try await ben.create(["2.bin"], in: "ben/a")
+            expectEqual(try await ben.apply("restore", to: ids), [200, 200, 200, 200])
+            try await expectEqual(
+                ben.names(in: ben.id("ben/a")).sorted(),
+                ["0.bin", "1.bin", "2 (restored).bin", "2.bin", "3.bin"])
+        }
+    }
+
+    @Test func `a moved selection keeps versions, ends links, and leaves what it can't move`()
+        throws
+    {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            try await ada.createTeam((ben, "editor"))
+            try await ben.create(Self.names(6), in: "ben/a")
+            let ids = try await ben.ids(in: "ben/a")
+            try await ben.expect(200, "PUT content/ben/a/1.bin", text: "newer")
+            let linked = try await ben.id("ben/a/2.bin")
+            _ = try await ben.link(linked)
+            try await ben.expect(200, "LOCK /dav/ben/a/3.bin", text: DAVClient.lockInfo)
+            // It is equal to ben's file in every way, but isn't the job's copy.
+            try await ben.create(["4.bin"], in: "crew")
+            let job = try await ben.run("move", ids, into: "crew:1").has(["status": "failed"])
+            expectTrue(job.string("detail").hasPrefix("Moved 4 of 6"), job.string("detail"))
+            try await expectEqual(ben.names(in: ben.id("ben/a")), ["3.bin", "4.bin"])
+            try await expectEqual(ben.names(in: "crew:1"), Self.names(6).filter { $0 != "3.bin" })
+            let versions = try await ben.get("files/\(ben.id("crew/1.bin"))/versions")
+            expectEqual(versions.list("versions").count, 1)
+            try await ben.expect(200, "POST trash/\(linked)/restore")
+            try await ben.get("files/\(linked)/links").has(["links": []])
+            let reads = try await ben.auditLog("ben").filter { $0.hasPrefix("read ben ") }
+            expectEqual(reads.sorted(), [0, 1, 2, 4, 5].map { "read ben \($0).bin" })
+        }
+    }
+
+    @Test func `a move into a drive that fills up deletes only what has arrived`() throws {
+        try APIClient.run(nodeCount: 1) { ada, _ in
+            try await ada.createTeam((ada, "editor"))
+            try await ada.create(Self.names(6), in: "crew/a") { _ in "0123456789" }
+            try await ada.expect(204, "PATCH users/ada", ["quota_bytes": 35])
+            let job = try await ada.run("move", ada.ids(in: "crew/a"), into: "ada:1")
+            expectTrue(job.string("detail").hasPrefix("Moved 3 of 6"), job.string("detail"))
+            try await expectEqual(ada.names(in: "ada:1"), ["0.bin", "1.bin", "2.bin"])
+            try await expectEqual(ada.names(in: ada.id("crew/a")), ["3.bin", "4.bin", "5.bin"])
+        }
+    }
+}
