@@ -10,8 +10,8 @@ extension OpenEntry {
     var commandSubject: Subject? {
         guard let command = self.command else { return nil }
         let cache = self.cache(CachedSubject.self)
-        if cache.commandIndex != self.commandIndex {
-            cache.commandIndex = self.commandIndex
+        if cache.commandChanges != self.commandChanges {
+            cache.commandChanges = self.commandChanges
             cache.subject = (command as? any SubjectCommand)?.subject
         }
         return cache.subject
@@ -44,7 +44,7 @@ extension OpenEntry {
 /// The subject of one of the entry's commands. The checks of each written item ask for it several
 /// times, and each cast to `SubjectCommand` would copy the whole command.
 private final class CachedSubject: EntryCache {
-    var commandIndex: Int?
+    var commandChanges: Int?
     var subject: Subject?
 }
 

@@ -22,7 +22,9 @@ public final class OpenEntry {
     /// The rows that `meter` counted against earlier budgets.
     private var earlierRows = 0
     /// The running command, or `nil` between commands.
-    private(set) var command: (any Command)?
+    private(set) var command: (any Command)? { didSet { self.commandChanges += 1 } }
+    /// How often `command` has been set. Unlike `commandIndex`, it tells a command's parts apart.
+    private(set) var commandChanges = 0
     /// The current command's result, if it has aborted.
     private(set) var abortResult: CommandResult?
     /// Whether an invalid row was written between commands, which fails the whole entry.
