@@ -66,6 +66,17 @@ import Testing
         try expectEqual(self.names(), ["b", "c"])
     }
 
+    @Test func `what a change writes is marked by its own subject's job`() throws {
+        var job = Subject(ada)
+        job.job = 7
+        let changes: [ChangeItems.Change] = [
+            .createFolder(CreateFolder(path("x"), in: ada.drive, by: job)),
+            .createFolder(CreateFolder(path("y"), in: ada.drive, by: ada)),
+        ]
+        try expectEqual(self.refusals(changes), [nil, nil])
+        try expectEqual(self.world.children(.root).suffix(2).map { $0.job != nil }, [true, false])
+    }
+
     @Test func `a lock in the middle rolls the whole batch back`() throws {
         let lock = LockItem.Request.new(DriveSamples.lockToken, Lock.Options())
         try self.world.send(LockItem(lock, on: path("b"), in: ada.drive, by: ada, seconds: 60))
