@@ -15,6 +15,11 @@ class Failure(Exception):
     pass
 
 
+def expect(condition, problem):
+    if not condition:
+        raise Failure(problem)
+
+
 def nodes_of(directory):
     """Returns the PID of each node by its ID. Nodes are recognized by their data directory."""
     found = {}

@@ -1,4 +1,4 @@
-"""Closed-loop HTTP/1.1 clients and WebSocket listeners on one thread, for `files`.
+"""Closed-loop HTTP/1.1 clients and WebSocket listeners on one thread, for `files` and `users`.
 
 The generator shares its cores with the server, so it must be cheap: it has one epoll loop, and
 parses only the headers that frame a response.
@@ -9,16 +9,19 @@ answer by raising `Failure`.
 """
 
 import collections
+import contextlib
+import itertools
 import json
 import re
 import select
 import socket
+import ssl
 import time
 
 from processes import Failure
 
 TIMEOUT_SECONDS = 120
-MAX_RESPONSE_BYTES = 64 << 20
+MAX_RESPONSE_BYTES = 1 << 30
 FRAMING = re.compile(rb"\r\n(content-length|transfer-encoding|connection): *([^\r]*)")
 
 # `body` is a view into the client's buffer, and is valid until the task yields again.
@@ -69,19 +72,50 @@ class Tally:
         self.seconds = 0
 
 
-class Traffic:
-    """The event loop, with all connections to one server."""
+class TLSStream(ssl.SSLSocket):
+    def sendmsg(self, parts):
+        """Sends as much of the only part as the socket takes, a record at a time."""
+        view, sent = memoryview(parts[0]), 0
+        with contextlib.suppress(ssl.SSLWantWriteError):
+            while sent < len(view):
+                sent += self.send(view[sent:])
+        return sent
 
-    def __init__(self, address):
-        self.address = address
+
+class Traffic:
+    """The event loop, with all connections to one server, whose addresses take turns.
+
+    With `authority`, the file of a certificate to trust, they use TLS.
+    """
+
+    def __init__(self, addresses, authority=None):
+        self.addresses, self.tls, self.cipher = itertools.cycle(addresses), None, None
+        if authority:
+            self.tls = ssl.create_default_context(cafile=authority)
+            self.tls.sslsocket_class = TLSStream
+        # The buffers of finished clients. Growing one to the size of a large file would be much of a short run.
+        self.buffers = []
+        self.spares = []
         self.epoll = select.epoll()
         self.owners = {}
         self.busy = set()
 
-    def connect(self, owner):
-        stream = socket.create_connection(self.address, TIMEOUT_SECONDS)
+    def open(self):
+        address = next(self.addresses)
+        stream = socket.create_connection(address, TIMEOUT_SECONDS)
         stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if self.tls:
+            stream = self.tls.wrap_socket(stream, server_hostname=address[0])
+            self.cipher = stream.cipher()[0]
         stream.setblocking(False)
+        return stream
+
+    def connect_ahead(self, count):
+        """Opens connections for the next run, so that their handshakes aren't part of it."""
+        self.spares = [self.open() for _ in range(count)]
+
+    def connect(self, owner):
+        stream = self.spares.pop() if self.spares else self.open()
         self.owners[stream.fileno()] = owner
         self.epoll.register(stream, select.EPOLLIN)
         return stream
@@ -104,6 +138,8 @@ class Traffic:
                 for client in [client for client in self.busy if client.deadline <= now]:
                     client.expire()
         tally.seconds = time.monotonic() - start
+        while self.spares:
+            self.spares.pop().close()
         return tally
 
     def complete(self, tasks, clients=16):
@@ -139,7 +175,7 @@ class Client:
     def __init__(self, traffic, tasks, end, tally):
         self.traffic, self.tasks, self.end, self.tally = traffic, tasks, end, tally
         self.stream = self.task = self.awaited = None
-        self.buffer = bytearray(64 << 10)
+        self.buffer = traffic.buffers.pop() if traffic.buffers else bytearray(64 << 10)
         traffic.busy.add(self)
 
     def advance(self, value=None, failure=None):
@@ -150,6 +186,7 @@ class Client:
                 self.label, self.task = next(self.tasks, (None, None)) if self.began < self.end else (None, None)
                 if self.task is None:
                     self.disconnect()
+                    self.traffic.buffers.append(self.buffer)
                     return self.traffic.busy.remove(self)
             try:
                 self.awaited = self.task.throw(failure) if failure else self.task.send(value)
@@ -166,7 +203,8 @@ class Client:
         if isinstance(self.awaited, list):
             # A server that refuses connections has died, and the OSError ends the benchmark.
             self.stream = self.stream or self.traffic.connect(self)
-            self.unsent, self.filled, self.status, self.is_blocked = self.awaited, 0, None, False
+            self.unsent = [b"".join(self.awaited)] if self.traffic.tls else self.awaited
+            self.filled, self.status, self.is_blocked = 0, None, False
             self.write()
         elif isinstance(self.awaited, Listener):
             self.awaited.waiters.append(self)
@@ -191,7 +229,7 @@ class Client:
             sent = self.stream.sendmsg(self.unsent)
         except BlockingIOError:
             sent = 0
-        except ConnectionError:
+        except (ConnectionError, ssl.SSLError):
             sent, self.unsent = 0, []  # Reading finds the server's refusal, or the same error.
         while self.unsent and sent >= len(self.unsent[0]):
             sent -= len(self.unsent.pop(0))
@@ -207,10 +245,12 @@ class Client:
         if events == select.EPOLLOUT:
             return self.write()
         try:
-            body = self.read()
-        except BlockingIOError:
+            # TLS returns one record at a time, and may hold the rest of one, of which epoll says nothing.
+            while (body := self.read()) is None and self.traffic.tls:
+                pass
+        except (BlockingIOError, ssl.SSLWantReadError):
             return
-        except (ConnectionError, ValueError) as error:
+        except (ConnectionError, ssl.SSLError, ValueError) as error:
             self.disconnect()
             return self.advance(failure=Failure(str(error)))
         if body is not None:

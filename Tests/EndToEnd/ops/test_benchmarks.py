@@ -7,10 +7,11 @@ import threading
 
 import pytest
 
-from support.cluster import PROGRAM, ROOT, Cluster
+from support.cluster import PROGRAM, ROOT, Cluster, free_base_port
 
 BENCH = ROOT / "ops/bench"
-BRIEFLY = ["--folders", "2", "--clients", "2", "--seconds", "0.1", "--idle-seconds", "0.1"]
+BRIEFLY = ["--clients", "2", "--seconds", "0.1", "--idle-seconds", "0.1"]
+ONCE = ["--users", "2", "--passes", "1", "--laps", "1"]
 
 
 @pytest.fixture
@@ -22,13 +23,17 @@ def node(tmp_path, monkeypatch):
 
 @pytest.fixture
 def wrong_server():
-    """The address of a server that accepts everything, and returns 9,000 zeros for any read."""
+    """The address of a server that accepts everything, and returns 9,000 zeros for any download."""
     class Zeros(http.server.BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
 
         def answer(self):
             self.rfile.read(int(self.headers.get("Content-Length", 0)))
             self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 9000\r\n\r\n" + bytes(9_000))
+
+        def do_PROPFIND(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            self.wfile.write(b"HTTP/1.1 207 Multi-Status\r\nContent-Length: 13\r\n\r\n<collection/>")
 
         do_GET = do_PUT = do_MKCOL = answer
 
@@ -44,14 +49,38 @@ def run(*command, status=0):
     return result.stdout + result.stderr
 
 
-def test_the_file_service_is_measured_as_it_grows(node):
-    output = run(BENCH / "files", "--cluster", node.directory, "--users", "4,40", "--active", "4", "--listeners", "50", *BRIEFLY)
+@pytest.fixture
+def benchmark(tmp_path, monkeypatch):
+    """Runs a script that starts its own servers."""
+    monkeypatch.setenv("HOLDFAST_PROGRAM", PROGRAM)
+    return lambda script, *options, status=0: run(
+        BENCH / script, "--allow-debug", "--dir", tmp_path / "servers", "--base-port", str(free_base_port()), *BRIEFLY,
+        *options, status=status)
+
+
+def test_the_file_service_is_measured_as_it_grows(benchmark):
+    output = benchmark("users", "--users", "4,40", "--active", "4", "--listeners", "50", "--folders", "2")
     assert "| 4 | 40 | ratio |" in output and "| create a user |" in output and "With listeners:" in output
 
 
-def test_the_file_service_is_measured_through_webdav(node):
-    output = run(BENCH / "files", "--cluster", node.directory, "--webdav", "--users", "2", "--active", "2", *BRIEFLY)
-    assert "| mix |" in output
+def test_every_operation_is_measured_through_every_interface(benchmark):
+    output = benchmark("files", *ONCE, "--sizes", "9KB", "--reuse-gb", "1")
+    for interface in "json", "webdav", "s3", "cli":
+        for title in "download 9 KB, cold", "upload 9 KB of text, with its indexing", "upload a photo, with its thumbnail":
+            assert f"| {title} | holdfast | {interface} |" in output
+    assert "| the mix | holdfast | s3 |" in output and "## At rest" in output
+
+
+def test_five_nodes_are_measured_with_tls(benchmark):
+    output = benchmark("files", *ONCE, "--servers", "holdfast-5:json", "--tls", "--operations", "mix")
+    assert "holdfast-5's cipher: TLS" in output
+
+
+def test_two_builds_take_turns(benchmark, tmp_path):
+    output = benchmark("files", "--users", "2", "--baseline", PROGRAM, "--interfaces", "s3", "--operations", "poll",
+                       "--passes", "2", "--out", tmp_path / "out")
+    servers = [json.loads(line)["server"] for line in (tmp_path / "out").read_text().splitlines()]
+    assert servers == ["holdfast", "baseline", "baseline", "holdfast"] and "| baseline: rate |" in output
 
 
 def test_the_generator_measures_s3_and_signed_urls(node, tmp_path):
@@ -66,10 +95,11 @@ def test_the_generator_measures_s3_and_signed_urls(node, tmp_path):
     assert len(results) == 8 and all(result["verified"] == result["ops"] for result in results if "get" in result["op"])
 
 
-def test_wrong_content_fails_a_benchmark(wrong_server, tmp_path):
+def test_wrong_content_fails_a_benchmark(benchmark, wrong_server, tmp_path):
     (tmp_path / "accounts").write_text(f"http://{wrong_server}/ Basic none\n")
-    assert "wrong content" in run(
-        BENCH / "files", "--accounts", tmp_path / "accounts", "--only", "download 9 KB", *BRIEFLY, status=1)
+    output = benchmark("files", *ONCE, "--accounts", tmp_path / "accounts", "--servers", "other",
+                       "--operations", "download:9KB,upload:9KB", status=1)
+    assert "wrong content" in output and output.count("| other | webdav | failed |") == 2
     run(BENCH / "generator/build", tmp_path)
     assert "wrong content" in run(
         tmp_path / "s3bench", "--endpoints", wrong_server, "--operation", "get", "--size", "9000", "--count", "1", status=1)
