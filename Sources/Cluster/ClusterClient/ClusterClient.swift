@@ -151,8 +151,14 @@ package final class ClusterClient: Sendable {
     ) async throws(ClusterError) -> Bool {
         // Below that version, nothing is served or proposed.
         if version <= self.settings.oldestServedVersion { return true }
-        if version > self.knownVersion ?? .first { try await self.refreshTables(by: deadline) }
-        return version <= self.knownVersion ?? .first
+        if !self.isKnownToHave(version) { try await self.refreshTables(by: deadline) }
+        return self.isKnownToHave(version)
+    }
+
+    /// Like `hasReached`, but without asking, so it may miss a recent confirmation. Use it to choose
+    /// between two ways that both work.
+    package func isKnownToHave(_ version: ClusterVersion) -> Bool {
+        version <= self.knownVersion ?? .first
     }
 
     /// Returns whether every node runs a release that has a version. Nodes may then send each other

@@ -96,9 +96,13 @@ package enum MetaCallRefusal {
         from replicas: any LocalReplicas, by deadline: Instant
     ) async throws(CallError) -> ProposeResponse? {
         let sizeBytes = self.commands.reduce(0) { $0 + $1.count }
-        guard self.commands.count <= Self.maxCommands, sizeBytes <= Self.maxLocalBytes else {
-            return nil
+        // Orphans need a witness first, and only a call can be left behind while it waits for one.
+        let needsWitness = self.commands.contains {
+            CatalogCommand.peek($0).tag == MarkChunksForDeletion.rules.tag
         }
+        guard self.commands.count <= Self.maxCommands, sizeBytes <= Self.maxLocalBytes,
+            !needsWitness
+        else { return nil }
         return try await replicas.answer(self, by: deadline)
     }
 }

@@ -55,8 +55,8 @@ struct BatchedChanges: Sendable {
     /// - Returns: `nil` if the changes must be submitted one by one. None has been applied then.
     private func outcomes(of batch: ChangeItems) async throws -> [DriveOutcome]? {
         // An outdated version only costs commands, whereas asking for it could fail.
-        let version = self.drives.objects.metadata.cluster.versions?.current ?? .first
-        guard batch.changes.count > 1, version >= .release04 else { return nil }
+        let cluster = self.drives.objects.metadata.cluster
+        guard batch.changes.count > 1, cluster.isKnownToHave(.release04) else { return nil }
         do {
             switch try await self.drives.submit(batch, deadline: self.deadline) {
             case .driveRefused: return nil

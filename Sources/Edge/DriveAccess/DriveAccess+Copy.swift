@@ -265,7 +265,7 @@ extension DriveAccess {
         upload.attributes = object.head.attributes
         // With a declared size, a body that ends early fails instead of becoming a shorter file.
         upload.declared.sizeBytes = object.head.size
-        upload.recordsMD5 = object.head.etag.isMD5
+        upload.recordsMD5 = !object.head.etag.isFromSHA256
         let permission = ReadPermission(
             toRead: ItemPath(from: source.number), version: object.head.version, in: source.drive,
             for: upload.subject, self, ending: .readers, on: loop)

@@ -92,9 +92,9 @@ package final class ObjectAccess: ObjectStore {
         }
     }
 
-    /// Reads frames from the store in this process, for a caller on the given loop.
+    /// Reads frames from the store in this process.
     package typealias LocalRead =
-        @Sendable ([LocalReadRequest], any EventLoop) async -> [LocalReadResult]
+        @Sendable ([LocalReadRequest]) async -> [LocalReadResult]
     /// Offers frames in that store's page cache to a reader, without blocking.
     package typealias CachedRead = @Sendable (ReadChunkRequest, StoredFrames.Reader) -> [UInt8]?
     /// Starts storing chunks there, and delivers an answer for each.

@@ -106,7 +106,7 @@ package final class Node: Sendable {
         let maintenance = store.map { startup.makeMaintenance($0, cluster) }
         if let store {
             access.useLocalStore(
-                store.read(local:on:), cached: store.readCached, put: store.startPuts)
+                store.read(local:), cached: store.readCached, put: store.startPuts)
         }
         router.serve(
             meta: meta, store: store.map { StoreNode(store: $0, maintenance: maintenance) },

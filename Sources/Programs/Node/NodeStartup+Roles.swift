@@ -105,8 +105,10 @@ extension NodeStartup {
         var settings = self.options.maintenance
         // The disk counts as full when another segment wouldn't fit beside the reserve.
         settings.lowSpaceBytes = self.options.reserveBytes + self.options.segmentBytes
+        // On the disks' loop, so that none goes offline between two looks at their states.
         return StoreMaintenance(
-            store, cluster, settings, in: self.environment, loop: self.loop,
+            store, cluster, settings, in: self.environment,
+            loop: self.environment.loopRoles.bulk[0],
             registry: self.registry, logger: self.logger.component("maintenance"))
     }
 

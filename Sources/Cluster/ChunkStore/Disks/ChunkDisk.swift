@@ -77,13 +77,9 @@ package final class ChunkDisk: Sendable {
 
     /// Calls the store. Returns `nil` if the disk is offline, or hangs; `work` may then still run.
     ///
-    /// - Parameters:
-    ///   - leavesOnStall: Gives up early, for a caller that has an alternative.
-    ///   - loop: Where `work` runs, if not on the store's loop. Work that needs only the disk's
-    ///     threads saves two thread switches on its caller's loop.
+    /// - Parameter leavesOnStall: Gives up early, for a caller that has an alternative.
     package func run<Value: Sendable>(
-        leavesOnStall: Bool = false, on loop: (any EventLoop)? = nil,
-        _ work: @escaping @Sendable (ChunkStore) async -> Value
+        leavesOnStall: Bool = false, _ work: @escaping @Sendable (ChunkStore) async -> Value
     ) async -> Value? {
         await withUnsafeContinuation { (answer: UnsafeContinuation<Value?, Never>) in
             let admitted = self.state.withLock { state -> (ChunkStore, Int)? in
@@ -97,7 +93,7 @@ package final class ChunkDisk: Sendable {
                 return (store, state.nextCall)
             }
             guard let (store, call) = admitted else { return answer.resume(returning: nil) }
-            (loop ?? self.loop).spawn {
+            self.loop.spawn {
                 let value = await work(store)
                 let isAwaited = self.state.withLock { state in
                     state.calls -= 1

@@ -207,17 +207,15 @@ extension DiskSet {
 
     /// Returns an intact answer if any disk has one, or else a bad one.
     private func best<Value: Sendable>(
-        of name: ChunkName, likelyOn likely: ChunkDisk? = nil, on loop: (any EventLoop)? = nil,
+        of name: ChunkName, likelyOn likely: ChunkDisk? = nil,
         _ read: @escaping @Sendable (ChunkStore) async -> Value, quality: (Value) -> Quality
     ) async -> Value? {
-        if let answer = await likely?.run(on: loop, read), quality(answer) == .intact {
-            return answer
-        }
+        if let answer = await likely?.run(read), quality(answer) == .intact { return answer }
         var bad: Value?
         // The chunk may move to another disk between the lookup and the read.
         for _ in 0..<min(2, self.disks.count) where bad == nil {
             for disk in await self.holders(of: name) {
-                guard let answer = await disk.run(on: loop, read) else { continue }
+                guard let answer = await disk.run(read) else { continue }
                 switch quality(answer) {
                 case .intact: return answer
                 case .bad: bad = bad ?? answer
@@ -236,12 +234,13 @@ extension DiskSet {
         return await requests.concurrentMap { await self.read($0) }
     }
 
-    /// Reads for the edge in this process. It involves only `loop` and the disks' threads.
-    package func read(local reads: [LocalReadRequest], on loop: any EventLoop) async
-        -> [LocalReadResult]
-    {
-        if reads.count == 1 { return [await self.read(reads[0], on: loop)] }
-        return await reads.concurrentMap { await self.read($0, on: loop) }
+    /// Reads for the edge in this process.
+    ///
+    /// The disk's threads are awaited on the store's loop. On the caller's, a stalled request would
+    /// make a read that has long ended look like a hung disk.
+    package func read(local reads: [LocalReadRequest]) async -> [LocalReadResult] {
+        if reads.count == 1 { return [await self.read(reads[0])] }
+        return await reads.concurrentMap { await self.read($0) }
     }
 
     /// Offers frames that are in the page cache to `reader`, and returns its result. It doesn't
@@ -257,15 +256,15 @@ extension DiskSet {
     }
 
     package func read(_ request: ReadChunkRequest) async -> (ReadChunkResponse, [UInt8]) {
-        let found = await self.read(LocalReadRequest(request), on: self.loop)
+        let found = await self.read(LocalReadRequest(request))
         return (found.head, found.sealed)
     }
 
-    private func read(_ local: LocalReadRequest, on loop: any EventLoop) async -> LocalReadResult {
+    private func read(_ local: LocalReadRequest) async -> LocalReadResult {
         if let intact = self.readIfCached(local) { return intact }
         let name = local.request.name
         let likely = self.disks.count > 1 ? self.disk(withOpen: name) : nil
-        let found = await self.best(of: name, likelyOn: likely, on: loop) {
+        let found = await self.best(of: name, likelyOn: likely) {
             await $0.read(local)
         } quality: {
             if case .found(_, let lengths) = $0.head, !lengths.contains(0) { return .intact }

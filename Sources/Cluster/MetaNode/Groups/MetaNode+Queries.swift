@@ -108,7 +108,9 @@ extension MetaNode {
             roles.clients.first { $0.isIsolatingCurrentContext() == true }
             ?? roles.bulk[Int(group.rawValue) % roles.bulk.count]
         let result = OneShot<Result<QueryAnswer, any Error>>()
-        let task = loop.spawn(for: TenantContext(TenantContext.current.tenant), isShared: true) {
+        let tenant = TenantContext.current.tenant
+        let context = tenant == .system ? TenantContext.system : TenantContext(tenant)
+        let task = loop.spawn(for: context, isShared: true) {
             do { result.send(.success(try await read(loop))) } catch {
                 result.send(.failure(error))
             }
@@ -199,8 +201,7 @@ extension MetaNode: LocalReplicas {
         _ request: ProposeRequest, by deadline: Instant
     ) async throws(CallError) -> ProposeResponse {
         try await self.serve(ProposeRequest.kind, by: deadline) {
-            try await OrphanWitness.confirm(request.commands, in: request.group, on: self)
-            return try await self.commit(request, by: deadline)
+            try await self.commit(request, by: deadline)
         }
     }
 
@@ -208,7 +209,7 @@ extension MetaNode: LocalReplicas {
     private nonisolated func serve<Answer>(
         _ kind: UInt16, by deadline: Instant, _ answer: () async throws -> Answer
     ) async throws(CallError) -> LeaderResponse<Answer> {
-        // An answer may take no suspension, so a long series of them would keep the loop.
+        // An answer may take no suspension, so a tenant's long series would keep the loop.
         await LoopAccount.awaitTurn()
         if Task.isCancelled { throw .cancelled(mayHaveRun: false) }
         if self.environment.now >= deadline { throw .deadlineExceeded(mayHaveRun: false) }

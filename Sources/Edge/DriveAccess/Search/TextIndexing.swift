@@ -26,7 +26,7 @@ enum TextIndexing {
     /// Returns whether the cluster's version has `NewFile.text` and `ReportWork.results`. Filters
     /// are stored without those too, so it doesn't ask for the latest version.
     static func mayCarryFilters(_ drives: DriveAccess) -> Bool {
-        drives.objects.metadata.cluster.versions.map { $0.current >= .release04 } ?? false
+        drives.objects.metadata.cluster.isKnownToHave(.release04)
     }
 
     /// Indexes the current content of a file, if its format has text.

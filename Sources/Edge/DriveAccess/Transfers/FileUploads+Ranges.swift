@@ -33,7 +33,7 @@ extension FileUploads {
             range = 0..<range.upperBound
         }
         if range.upperBound == size {
-            declared.sha256 = sha256
+            (declared.sha256, declared.wantsMD5) = (sha256, false)
             let stored = try await self.store(
                 number, of: upload, name, source, declared: declared, by: subject, on: loop,
                 deadline: deadline)

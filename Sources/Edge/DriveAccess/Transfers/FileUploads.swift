@@ -117,7 +117,8 @@ package struct FileUploads: Sendable {
         // A client that resumes compares it with its file.
         declared.wantsSHA256 = true
         // Release 0.3.0 would give all files the same ETag if it completed them from other parts.
-        declared.wantsMD5 = !self.drives.objects.metadata.cluster.isSupportedByAllNodes(.release04)
+        let isConfirmed = self.drives.objects.metadata.cluster.isKnownToHave(.release04)
+        declared.wantsMD5 = declared.wantsMD5 || !isConfirmed
         let start = UInt64(number.rawValue - 1) * upload.plan.partBytes
         // Where an uneven part starts is known only once all before it have arrived.
         let isAligned =

@@ -281,6 +281,8 @@ enum UploadOperations {
         if let signed = request.signedURL?.policy.bodySHA256 {
             try declared.declare(sha256: signed)
         }
+        // A client of a signed URL may compare the ETag with an MD5, as it would with S3's.
+        declared.wantsMD5 = request.signedURL != nil && declared.sha256 == nil
         return declared
     }
 

@@ -255,6 +255,8 @@ package final class HeadCache: Sendable {
                 return state.groups[group]?.rounds.end() ?? []
             }
             for waiter in served { waiter.resume(returning: answer) }
+            // A sole voter answers without suspending, and this is Raft's loop.
+            do { try await self.cluster.loop.sleep(for: .zero) } catch {}
         }
     }
 

@@ -56,7 +56,7 @@ extension ChunkReader {
         // The tenant pays for that task, which decrypts what is in the page cache.
         let result = OneShot<[LocalReadResult]>()
         let task = loop.spawn(for: .current, isShared: true) {
-            result.send(await read(reads, loop))
+            result.send(await read(reads))
         }
         defer { task.cancel() }
         let found = try await result.localAnswer(on: loop, by: deadline)

@@ -164,7 +164,7 @@ package struct FolderRestore: Sendable {
         upload.details.modifiedNanoseconds =
             file.details.modifiedNanoseconds ?? file.head.modified.milliseconds &* 1_000_000
         upload.declared.sizeBytes = file.head.size
-        upload.recordsMD5 = file.head.etag.isMD5
+        upload.recordsMD5 = !file.head.etag.isFromSHA256
         let body = try await SavedBody(file.head, in: self.source.drive, self.reader, key: self.key)
         return try await target.drives.store(
             body, upload, on: target.cluster.loop, deadline: target.deadline

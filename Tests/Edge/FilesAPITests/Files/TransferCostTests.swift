@@ -190,7 +190,7 @@ extension APIClient {
     }
 
     @Test(arguments: [[8 << 20, 5 << 20], [5 << 20, 5 << 20, 3 << 20], [100]])
-    func `parts are hashed once, wherever their blocks end`(sizes: [Int]) throws {
+    func `parts are hashed once per algorithm, wherever their blocks end`(sizes: [Int]) throws {
         try APIClient.run(nodeCount: 1) { _, ben in
             let content = [UInt8].large(sizes.reduce(0, +))
             var rest = content[...]
@@ -201,7 +201,7 @@ extension APIClient {
             let before = ben.total(Self.hashed)
             try await ben.putMultipart("ben/a", parts)
                 .has(["content_hash": .text(content.contentHash)])
-            expectEqual(ben.total(Self.hashed) - before, content.count)
+            expectEqual(ben.total(Self.hashed) - before, 2 * content.count)
         }
     }
 

@@ -247,7 +247,7 @@ struct FrameReadTests {
         let world = try AccessWorld()
         let body = someBytes(24 * AccessWorld.chunkBytes)
         let reads = Atomic(0)
-        world.access.useLocalStore { requests, _ in
+        world.access.useLocalStore { requests in
             reads.add(1, ordering: .relaxed)
             await world.loop.spawn { try? await world.loop.sleep(for: .seconds(seconds)) }
                 .finished()

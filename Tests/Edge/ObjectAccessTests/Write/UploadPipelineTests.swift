@@ -92,7 +92,7 @@ struct UploadPipelineTests {
         let world = try AccessWorld()
         let puts = Atomic(0)
         world.access.useLocalStore(
-            { requests, _ in requests.map { _ in LocalReadResult(.missing) } },
+            { requests in requests.map { _ in LocalReadResult(.missing) } },
             put: { _, _ in
                 puts.add(1, ordering: .relaxed)
                 return OneShot()
