@@ -169,12 +169,14 @@ struct CopyJob: Sendable {
                     files: originals, in: job.source.drive, by: try await self.current())
             }
         } catch { errors = originals.map { _ in error } }
-        let inDoubt = errors.count { $0 != nil && !($0 is DriveRefusal) }
+        let inDoubt = errors.count { $0 != nil && !($0 is DriveRefusal || $0 is Denial) }
         return await zip(copied, errors).concurrentMap(limit: Self.maxConcurrency) {
             [isReported] (copied, error) -> PartEnd in
             let (file, copy) = copied
             guard let error else { return (file.number, nil) }
-            let progress = Progress(created: copy, isCopied: isReported, othersInDoubt: inDoubt - 1)
+            // A denied deletion wasn't applied, so a canceled move leaves no batch in the target.
+            let isCopied = isReported && !(error is Denial)
+            let progress = Progress(created: copy, isCopied: isCopied, othersInDoubt: inDoubt - 1)
             let part = Self.part(for: file, of: job)
             let failure = await self.fail(part, with: error, after: progress)
             return (file.number, failure)

@@ -351,8 +351,11 @@ package final class DriveAccess: Sendable {
         let body = try await bodies.write(
             copying ?? source, declared, for: destination, on: loop, deadline: deadline)
         var file = self.describe(body, attributes: upload.attributes, details: upload.details)
+        let written = loop.now
         if let copying { file.text = await indexing?.text(of: file, from: copying, in: bucket) }
-        let subject = try await sender.current(deadline: body.commitDeadline)
+        // A wait for the compute lane must not fail a file for the sake of its filter.
+        let end = body.commitDeadline + (loop.now - written)
+        let subject = try await sender.current(deadline: end)
         func put(_ content: FileContent, as upload: Upload) -> PutFile {
             var put = PutFile(
                 file, content, to: upload.path, in: upload.drive, by: subject,
@@ -365,12 +368,12 @@ package final class DriveAccess: Sendable {
             switch body.content {
             case .row(let row):
                 return try await bodies.submit(
-                    referencing: row, in: bucket, on: loop, deadline: body.commitDeadline
+                    referencing: row, in: bucket, on: loop, deadline: end
                 ) { put(.object($0), as: upload) }
             case .upload(let long):
                 return try await bodies.submit(
                     put(.upload(long.name.id, revision: long.revision, long.parts), as: upload),
-                    referencing: long, on: loop, deadline: body.commitDeadline
+                    referencing: long, on: loop, deadline: end
                 ) { $0 }
             }
         }

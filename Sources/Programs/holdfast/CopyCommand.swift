@@ -75,13 +75,15 @@ enum CopyCommand {
                 isFiltered: !filter.choosesAll)
             var (lookup, accepted) = (try await DriveLookup(Array(sources), drives), 0)
             status = try await ClientCommand.forEach(zip(options.operands, sources)) { source in
+                if copy.hasTransferred { lookup.forget() }
                 let item = try await lookup.operand(source.1, typedAs: source.0)
                 if let plan = try await copy.run(item) { plans.append(plan) }
                 accepted += 1
             }
+            let earlier = try await ClientCommand.forEach(copy.failures) { throw $0 }
             let selected = try await ClientCommand.forEach([()]) { try await copy.finish() }
             let others = try await ClientCommand.forEach(copy.rest) { try await copy.transfer($0) }
-            status = [status, selected].first { $0 != ExitStatus.success } ?? others
+            status = [status, earlier, selected].first { $0 != ExitStatus.success } ?? others
             failed = sources.count - accepted
             guard !plans.isEmpty else { return status }
         } else {

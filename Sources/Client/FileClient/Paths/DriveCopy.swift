@@ -19,6 +19,10 @@ package struct DriveCopy: Sendable {
     package private(set) var rest: [FileDocument] = []
     /// The keys of the names in those three lists.
     private var waitingNames: Set<[UInt8]> = []
+    /// Whether `run` has transferred anything, which may have taken hours.
+    package private(set) var hasTransferred = false
+    /// The errors of earlier sources that `run` had to transfer before a later one.
+    package private(set) var failures: [FileClientError] = []
 
     /// - Throws: `.notAFolder` if the destination can't take that many sources.
     package init(
@@ -53,7 +57,13 @@ package struct DriveCopy: Sendable {
             FoldedName.of(file.name), self.sourceCount > 1 && path != self.destination
         )
         // As with cp(1), a later source of the same name meets the earlier one's copy.
-        if isOneOfMany, self.waitingNames.contains(name) { try await self.finish(name) }
+        if isOneOfMany, self.waitingNames.contains(name) {
+            self.hasTransferred = true
+            do throws(FileClientError) { try await self.finish(name) } catch {
+                self.failures.append(error)
+            }
+        }
+        if self.hasTransferred { self.targets.forget() }
         let present = changesCase ? nil : try await self.targets.file(at: path)
         guard present?.id != file.id else { throw .copyOntoItself(item.path) }
         let plan = CopyPlan(from: item.path, to: path)
@@ -72,6 +82,7 @@ package struct DriveCopy: Sendable {
         } else if isOneOfMany, isSameDrive, !file.isFolder {
             self.batch.append(file)
         } else {
+            self.hasTransferred = true
             try await self.transfer(file, to: path)
             return nil
         }

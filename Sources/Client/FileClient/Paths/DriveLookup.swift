@@ -57,6 +57,9 @@ package struct DriveLookup: Sendable {
         return try DriveOperand(path, typedAs: text, found: file)
     }
 
+    /// Drops the listings. After a long wait, a name may belong to another file.
+    package mutating func forget() { self.listings = [:] }
+
     /// Returns the file or folder at a path, or `nil` if there is none.
     mutating func file(at path: RemotePath) async throws(FileClientError) -> FileDocument? {
         if let known = self.takeListed(path) { return known }

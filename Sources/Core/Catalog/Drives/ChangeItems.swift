@@ -62,7 +62,8 @@ import Wire
         for change in self.changes {
             if !outcomes.isEmpty {
                 guard entry.hasSpareRows, entry.hasVersions(for: 1),
-                    sizeBytes < Self.maxOutcomeBytes
+                    sizeBytes < Self.maxOutcomeBytes,
+                    try entry.tree(of: self.drive)?.readers.isSpent != true
                 else { break }
                 entry.takeNextVersion()
             }

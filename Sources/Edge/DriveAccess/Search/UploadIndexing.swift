@@ -114,9 +114,10 @@ struct UploadIndexing: Sendable {
     private func texts(of samples: [Sample?], in drive: OpenBucket) async -> [Derivation?] {
         guard samples.contains(where: { $0 != nil }) else { return samples.map { _ in nil } }
         let filters = FilterBuilder(for: drive, scope: self.scope, self.drives)
-        return await self.drives.environment.blocking(.compute) { () -> [Derivation?] in
-            samples.map { $0?.text(using: filters) }
-        }
+        let work: @Sendable () -> [Derivation?] = { samples.map { $0?.text(using: filters) } }
+        // So few bytes take less time than the lane's queue may.
+        if samples.reduce(0, { $0 + ($1?.bytes.count ?? 0) }) <= Self.startBytes { return work() }
+        return await self.drives.environment.blocking(.compute, work)
     }
 }
 

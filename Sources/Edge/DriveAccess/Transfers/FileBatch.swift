@@ -27,7 +27,9 @@ package struct FileBatch: Sendable {
         /// See `NewFile.text`.
         var text: Derivation?
 
-        fileprivate var filterBytes: Int { self.text?.filter.count ?? 0 }
+        fileprivate var metadataBytes: Int {
+            self.attributes.encoded.count + (self.text?.filter.count ?? 0)
+        }
 
         package init(_ bytes: [UInt8], to path: ItemPath) {
             self.path = path
@@ -68,7 +70,7 @@ package struct FileBatch: Sendable {
 
     package func isTooFull(for file: File) -> Bool {
         self.files.count == CatalogLimits.filesPerCommand || self.sizeBytes >= Self.maxBytes
-            || self.carriedBytes + file.filterBytes >= Self.maxCarriedBytes
+            || self.carriedBytes + file.metadataBytes >= Self.maxCarriedBytes
             || self.distinctNames >= Self.maxDistinctNames
     }
 
@@ -80,7 +82,7 @@ package struct FileBatch: Sendable {
         self.distinctNames += file.path.names.count - shared.count
         self.files.append(file)
         self.sizeBytes += file.bytes.count
-        self.carriedBytes += file.path.encoded.count + file.filterBytes
+        self.carriedBytes += file.path.encoded.count + file.metadataBytes
         if file.bytes.count <= self.inlineBytes { self.carriedBytes += file.bytes.count }
     }
 }

@@ -15,7 +15,7 @@ import WebDAV
 
     private static let defaultLimit = 50
     /// The number of pages that are read of each drive's log, most of which may be about reads.
-    private static let maxPages = 20
+    private static let maxPages = 23
     /// The entries that are read at first for each wanted activity, and how much longer each
     /// further page of the log is.
     private static let pageFactor = 4

@@ -98,15 +98,15 @@ struct Listing {
             throw DAVProblem(
                 Refusal(.unavailable, cause: "an item has the same name as a mounted share"))
         }
-        self.describe(children: page, plan, &response)
         self.after = children.last?.name.key
         self.isAtEnd = !hasMore
         if hasMore, self.begun == nil { self.begun = located.item.change }
-        guard let begun else { return }
-        if self.listed.count < Self.maxRememberedItems {
+        // The response keeps a copy of this listing, so changing the set later would copy it.
+        if self.begun != nil, self.listed.count < Self.maxRememberedItems {
             self.listed.formUnion(children.map(\.number))
         }
-        if self.isAtEnd, begun != located.item.change {
+        self.describe(children: page, plan, &response)
+        if let begun, self.isAtEnd, begun != located.item.change {
             let missed = try await self.missed(since: begun, in: located)
             try await self.note(ListedPage(children: missed))
             let late = Page(located: located, children: missed, role: { _ in located.role })

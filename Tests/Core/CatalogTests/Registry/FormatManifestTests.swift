@@ -13,7 +13,7 @@ import Wire
         ClusterVersion.release04.rawValue: [
             "query 155 ", "media-types ", "carried-text ",
             "command 370 ", "command 371 ",
-            "command 391 ",
+            "command 391 ", "result 233 ",
             "command 260 ", "command 261 ", "job-fields ",
             "command 256 ", "command 257 ", "row 55", "group-version ",
             "row 147", "row 148",
@@ -144,6 +144,7 @@ import Wire
     @Test func `a catalog format changes only with a new cluster version`() throws {
         let results =
             try CatalogFormatTests.results + DriveSamples.results() + RearrangeTests.results()
+            + [CommandResult(ChangeItems.Outcome.itemsChanged([.driveRefused(.changed)]))]
         var formats = try CatalogFormatTests.operations().map { Self.format(command: $0) }
         formats.append(Self.format("user-lock", DriveSamples.userLock.encoded))
         formats.append(Self.format("folder-mode", DriveSamples.folderMode.encoded))

@@ -10,7 +10,7 @@ import Testing
     func `a zip archive takes no query for each small file`(count: Int) throws {
         try APIClient.run { _, ben in
             try await ben.create((0..<count).map { "\($0).bin" }, in: "ben/d") { name in
-                Hex.encode(bytes(2_500 + (Int(name.dropLast(4)) ?? 0)))
+                Hex.encode(bytes(1_500 + (Int(name.dropLast(4)) ?? 0)))
             }
             try await ben.wait(.seconds(30))
             let size = try await ben.expect(200, "HEAD archive/ben/d")

@@ -53,12 +53,20 @@ final class Readers {
     private unowned let entry: OpenEntry
     private let drive: BucketName
     private var commandIndex = -1
+    /// Each part of a `ChangeItems` has the steps that it would have alone.
+    private var commandChanges = -1
     private var stepsLeft = 0
+    private var stepsOfCommand = 0
     private var named: [ItemNumber: Named] = [:]
     /// The results of `hasReader`, by its arguments.
     private var results: [[[ItemNumber]]: Bool] = [:]
 
     init(in drive: BucketName, _ entry: OpenEntry) { (self.drive, self.entry) = (drive, entry) }
+
+    /// Whether the parts of the running command have taken as many steps as one command may.
+    var isSpent: Bool {
+        self.commandIndex == self.entry.commandIndex && self.stepsOfCommand >= Self.maxSteps
+    }
 
     /// Checks a move between two places, each given by all of its ancestors.
     ///
@@ -66,9 +74,14 @@ final class Readers {
     func require(_ condition: ReadersCondition?, from old: [Item], to new: [Item]) throws {
         guard let condition else { return }
         if self.commandIndex != self.entry.commandIndex {
-            (self.commandIndex, self.stepsLeft) = (self.entry.commandIndex, Self.maxSteps)
+            (self.commandIndex, self.stepsOfCommand) = (self.entry.commandIndex, 0)
             (self.named, self.results) = ([:], [:])
         }
+        if self.commandChanges != self.entry.commandChanges {
+            (self.commandChanges, self.stepsLeft) = (self.entry.commandChanges, Self.maxSteps)
+        }
+        let stepsBefore = self.stepsLeft
+        defer { self.stepsOfCommand += stepsBefore - self.stepsLeft }
         let (before, after) = (old.map(\.number), new.map(\.number))
         guard let adds = try self.hasReader(in: after, missingFrom: before),
             let loses = try self.hasReader(in: before, missingFrom: after)
