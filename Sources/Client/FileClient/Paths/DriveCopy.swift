@@ -60,6 +60,7 @@ package struct DriveCopy: Sendable {
         if isOneOfMany, self.waitingNames.contains(name) {
             self.hasTransferred = true
             do throws(FileClientError) { try await self.finish(name) } catch {
+                if error.isFatal { throw error }
                 self.failures.append(error)
             }
         }
