@@ -119,8 +119,8 @@ package typealias LocalAnswer = (answer: CatalogAnswer, applied: LogIndex)
 
 /// Direct access to the replicas in this process.
 ///
-/// A call to this node would be encoded, passed to Raft's loop and decoded, and so would its answer.
-/// This is an edge's only shortcut to the local meta role, and allows nothing that a call would not.
+/// A call to this node would be encoded, passed to Raft's loop and decoded, as would its answer.
+/// This is an edge's only shortcut to the local meta role. It reveals nothing that a call wouldn't.
 package protocol LocalReplicas: Sendable {
     /// How often a replica has been fenced. Its earlier answers may have been wrong.
     var fenceCount: UInt64 { get }

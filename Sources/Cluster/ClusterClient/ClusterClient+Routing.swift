@@ -120,7 +120,7 @@ extension ClusterClient {
             }
             attempts += 1
             if attempts > 1 { self.counters.retries.add() }
-            let reply: Reply<Call>
+            let reply: LeaderReply<Call>
             do throws(CallError) {
                 reply = try await self.attempt(
                     call, route, sharedIn: mayShare && attempts == 1 ? group : nil,
@@ -138,7 +138,7 @@ extension ClusterClient {
                 if isLoss { resend = try await self.awaitResend(to: group, route.node, deadline) }
                 continue
             }
-            switch try Self.decode(reply, to: call, from: route.node, onError) {
+            switch try reply.response(to: call, from: route.node, onError) {
             case .answer(let value):
                 self.answered(kind, by: route, for: group)
                 return accepts({ reply.sizeBytes ?? Call.sizeBytes(of: value) }) ? value : nil
@@ -165,21 +165,11 @@ extension ClusterClient {
         if case .refused = error { try ClusterError.checkLimits(of: call) }
     }
 
-    private enum Reply<Call: LeaderCall> {
-        case encoded(PeerResponse)
-        case local(Call.Response)
-
-        var sizeBytes: Int? {
-            guard case .encoded(let response) = self else { return nil }
-            return response.body.reduce(response.head.count) { $0 + $1.count }
-        }
-    }
-
     private func attempt<Call: LeaderCall>(
         _ call: Call, _ route: GroupRoutes.Route, sharedIn group: GroupID?, by limit: Instant
-    ) async throws(CallError) -> Reply<Call> {
+    ) async throws(CallError) -> LeaderReply<Call> {
         let end = self.environment.now + self.settings.attemptTimeout
-        let reply: Reply<Call>
+        let reply: LeaderReply<Call>
         if let response = try await self.answerLocally(call, route, by: min(end, limit)) {
             reply = .local(response)
         } else if let group, route.forwarder == nil, end <= limit {
@@ -206,25 +196,6 @@ extension ClusterClient {
         do throws(CallError) { return try await call.answer(from: replicas, by: deadline) } catch {
             self.suspect(self.node, after: error, within: deadline - began)
             throw error
-        }
-    }
-
-    private static func decode<Call: LeaderCall>(
-        _ reply: Reply<Call>, to call: Call, from node: NodeID, _ onError: (CallError) -> Void
-    ) throws(ClusterError) -> Call.Response {
-        let response: PeerResponse
-        switch reply {
-        case .local(let local): return local
-        case .encoded(let encoded): response = encoded
-        }
-        do throws(FormatError) {
-            let decoded = try Call.Response(decoding: response.fittedMessage)
-            guard case .answer(let answer) = decoded, !call.matches(answer) else { return decoded }
-            throw .invalid(field: "answer", offset: 0)
-        } catch {
-            // The call was executed, but its answer is lost.
-            onError(.malformed(error))
-            throw .malformed("cannot decode the response of node \(node): \(error)")
         }
     }
 

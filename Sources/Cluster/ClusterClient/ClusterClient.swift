@@ -155,8 +155,8 @@ package final class ClusterClient: Sendable {
         return self.isKnownToHave(version)
     }
 
-    /// Like `hasReached`, but without asking, so it may miss a recent confirmation. Use it to choose
-    /// between two ways that both work.
+    /// Like `hasReached`, but without asking, so it may miss a recent confirmation. Use it to
+    /// choose between two ways that both work.
     package func isKnownToHave(_ version: ClusterVersion) -> Bool {
         version <= self.knownVersion ?? .first
     }

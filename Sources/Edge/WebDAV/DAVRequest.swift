@@ -63,8 +63,8 @@ package struct DAVRequest: DriveRequest {
 
     /// Resolves a URL path that is already decoded.
     ///
-    /// - Parameter isTarget: Whether this is the request's own URL. An inline `SmallUpload` then skips
-    ///   checking that a mounted item still exists, because its command does.
+    /// - Parameter isTarget: Whether this is the request's own URL. An inline `SmallUpload` then
+    ///   skips checking that a mounted item still exists, because its command does.
     package func locate(segments: [String], isTarget: Bool = false) async throws -> DAVPath {
         let place = try await self.locate(
             ignoringMountCase: segments,

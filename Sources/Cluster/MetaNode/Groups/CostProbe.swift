@@ -33,7 +33,3 @@ package final class CostProbe: Sendable {
         }
     }
 }
-
-extension MetaNode {
-    package nonisolated var costs: CostProbe { self.services.queries.costs }
-}

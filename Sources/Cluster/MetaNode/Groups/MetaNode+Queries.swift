@@ -14,6 +14,8 @@ import Wire
 /// caller's loop, or else in a pool. If the caller is on Raft's loop, as a duty or another node's
 /// call is, a bulk loop takes its place.
 extension MetaNode {
+    package nonisolated var costs: CostProbe { self.services.queries.costs }
+
     /// Queries the local replica. Returns `nil` if it cannot answer or finds nothing.
     package nonisolated func query<Q: Query>(
         _ query: Q, of group: GroupID, _ freshness: Freshness
@@ -85,7 +87,7 @@ extension MetaNode {
         }
     }
 
-    /// Waits until the state is as fresh as a query wants, and returns an index that it has applied.
+    /// Waits until the state is fresh enough for a query, and returns an index that it has applied.
     private nonisolated func awaitFreshness(
         of request: QueryRequest, by deadline: Instant?
     ) async throws(GroupRefusal) -> LogIndex {

@@ -14,8 +14,8 @@ import Synchronization
 /// absent from both. So the cache knows nothing of commands, terms or slots. Rows that were rolled
 /// back or never committed don't reach it, and a snapshot brings a new store with a new cache.
 /// During a `write`, lookups of its keys may return either value, and the `LogOverlay` hides those.
-/// A query has no overlay, and must not see an entry's new file and then its old grants. So during a
-/// `write`, `getIfCached` asks only the store.
+/// A query has no overlay, and must not see an entry's new file and then its old grants. So during
+/// a `write`, `getIfCached` asks only the store.
 ///
 /// **Example.** Evaluating entry 7 looks up Ada's drive, which is then cached. Applying 7 writes
 /// that row, here too, and so entry 8 finds it. The audit entry that 7 writes isn't cached, since
@@ -23,8 +23,8 @@ import Synchronization
 ///
 /// The heads of objects aren't cached, because edges keep those.
 package final class RowCache: OrderedReader {
-    /// Enough for several hundred drives and files. A full cache starts over, which costs each busy row one
-    /// lookup in some hundred entries, and saves keeping track of their use.
+    /// Enough for several hundred drives and files. A full cache starts over, which costs each busy
+    /// row one lookup in some hundred requests, and saves keeping track of their use.
     package static let maxBytes = 1 << 20
     private static let maxValueBytes = 16 << 10
     /// What a row takes besides its bytes: two allocations, and its part of the table.

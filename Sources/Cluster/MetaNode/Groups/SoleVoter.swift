@@ -5,8 +5,8 @@ import Synchronization
 /// Gives other threads the read index of a group whose only voter is this node.
 ///
 /// A read index is the commit index of a leader that has confirmed its leadership after the read
-/// began (Raft thesis §6.4). A sole voter is its own quorum, so it would confirm at once, and asking
-/// Raft's loop would only cost two thread switches.
+/// began (Raft thesis §6.4). A sole voter is its own quorum, so it would confirm at once, and
+/// asking Raft's loop would only cost two thread switches.
 ///
 /// The invariant is that nobody learns of a commit, a vote or a new voter before this value shows
 /// it. So a turn publishes it before it sends or applies anything. For example, a learner may serve

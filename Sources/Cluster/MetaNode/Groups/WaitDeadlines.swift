@@ -7,7 +7,7 @@ import Synchronization
 /// connection instead.
 final class WaitDeadlines: Sendable {
     private let timer: DeadlineTimer
-    /// By request ID.
+    /// The running waits, by their request IDs.
     private let waits = Mutex<[UInt64: (group: GroupID, deadline: Instant)]>([:])
 
     init(on loop: any EventLoop) { self.timer = DeadlineTimer(loop: loop) }
