@@ -111,7 +111,7 @@ import Testing
         try SyncStory.run { story in
             _ = story.startAgent()
             var sizes: [Int] = []
-            for name in 1...10 {
+            for name in 1...25 {
                 let before = story.network.receivedBytes(of: story.laptop)
                 try story.write("\(name)", "text")
                 try await story.pause(.seconds(2))

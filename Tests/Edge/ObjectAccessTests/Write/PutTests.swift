@@ -234,7 +234,10 @@ struct PutTests {
             for commit in world.cluster.commits {
                 guard case .chunks(let chunks) = commit.content.manifest else { continue }
                 maxChunks = max(maxChunks, chunks.count)
-                #expect(chunks.dropLast().allSatisfy { $0.plainLength % 65_536 == 0 })
+                // A chunk that can't grow at all ends at its first reservation.
+                let sizes = chunks.dropLast().map(\.plainLength)
+                #expect(sizes.allSatisfy { $0 % 65_536 == 0 || $0 == 16_384 }, "\(sizes)")
+                #expect(sizes.count < 20, "\(sizes)")
             }
             #expect(maxChunks > 1, "a body of less than a chunk was cut")
         }
