@@ -50,7 +50,7 @@ import Testing
             let id = try await ben.id("ben/first.txt")
             let targets = [
                 "content/ben/a.txt", "/dav/ben/b.md", "/ben/c.txt", "content/ben/README",
-                "files/\(id)/content",
+                "content/\(id)",
             ]
             let before = try Self.costs(ben)
             for target in targets + targets {

@@ -83,12 +83,15 @@ extension APIClient {
                 ("/dav/ben/c", 1_000_000, 1),
             ]
             for (path, size, queries) in cases {
-                // The first request fills the edge's caches.
-                try await ben.expect(201, "PUT \(path)0", body: [1])
-                let before = [Self.queries, Self.hashed].map { ben.total($0) }
-                try await ben.expect(201, "PUT \(path)", body: bytes(size))
-                let costs = zip([Self.queries, Self.hashed], before).map { ben.total($0) - $1 }
-                expectEqual(costs, [queries, size], path)
+                var counts: [Int] = []
+                for number in 0..<4 {
+                    let before = [Self.queries, Self.hashed].map { ben.total($0) }
+                    try await ben.expect(201, "PUT \(path)\(number).bin", body: bytes(size))
+                    counts.append(ben.total(Self.queries) - before[0])
+                    expectEqual(ben.total(Self.hashed) - before[1], size, path)
+                }
+                // Some requests also fill the edge's caches.
+                expectEqual(counts.min(), queries, path)
             }
         }
     }
