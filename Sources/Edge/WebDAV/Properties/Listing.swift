@@ -160,9 +160,8 @@ struct Listing {
                 MediaDetailsQuery(of: self.folder, in: self.drive, for: self.request.subject))
         }
         let href = isOpen ? self.href + "/" : self.href
-        var view = self.view(of: located.item, in: located, locks: page.locks(located.item)) {
-            href
-        }
+        var view = self.view(
+            of: located.item, in: located, locks: page.locks(located.item), href: href)
         (view.driveCreated, view.media) = (driveCreated, media)
         (view.appLock == nil ? plan : self.plan(isLocked: true))
             .describe(view, at: href, in: &response)
@@ -185,7 +184,7 @@ struct Listing {
             listing.prefetched = found.page
             await listing.findAppLocks(of: [item]) { _ in found.locks }
             let locks = self.wanted.needsLocks ? try await listing.page().locks(item) : []
-            let view = listing.view(of: item, in: found.located, locks: locks) { listing.href }
+            let view = listing.view(of: item, in: found.located, locks: locks, href: listing.href)
             (view.appLock == nil ? plan : self.plan(isLocked: true))
                 .describe(view, at: listing.href, in: &response)
         }
@@ -233,17 +232,20 @@ struct Listing {
         self.etags = try await self.request.device(in: self.drive)?.willList(page) ?? [:]
     }
 
+    /// The beginning of each child's `href`.
+    private var childPrefix: [UInt8] {
+        Array(self.href.utf8) + (self.href.hasByteSuffix("/") ? [] : [UInt8(ascii: "/")])
+    }
+
     private func path(of item: Item, named name: ItemName) -> String {
-        var path: [UInt8] = []
-        self.appendPath(of: item, named: name, to: &path)
+        var path = self.childPrefix
+        Self.append(name, isFolder: item.isFolder, to: &path)
         return String(repairing: path)
     }
 
-    private func appendPath(of item: Item, named name: ItemName, to path: inout [UInt8]) {
-        path += self.href.utf8
-        if path.last != UInt8(ascii: "/") { path.append(UInt8(ascii: "/")) }
+    private static func append(_ name: ItemName, isFolder: Bool, to path: inout [UInt8]) {
         path += PercentCoding.encode(name.utf8)
-        if item.isFolder { path.append(UInt8(ascii: "/")) }
+        if isFolder { path.append(UInt8(ascii: "/")) }
     }
 
     private struct Page {
@@ -293,20 +295,30 @@ struct Listing {
     private func describe(children page: Page, _ plan: PropertyPlan, _ response: inout MultiStatus)
     {
         let ifLocked = self.appLocks.isEmpty ? plan : self.plan(isLocked: true)
+        let prefix = self.childPrefix
+        // No closure in here may capture the listing or the child. Copying those large values for
+        // each file would take a fifth of the time.
         response.add(count: page.children.count) { index, xml in
             let child = page.children[index]
+            let (name, isFolder, locks) = (child.name, child.isFolder, page.locks(child))
             let view = self.view(
-                of: child, in: page.located, as: page.role(child), locks: page.locks(child)
-            ) { self.path(of: child, named: child.name) }
+                of: child, in: page.located, as: page.role(child), locks: locks,
+                href: locks.isEmpty ? "" : self.path(of: child, named: name))
             (view.appLock == nil ? plan : ifLocked).write(view, to: &xml) { xml in
-                xml.plain { self.appendPath(of: child, named: child.name, to: &$0) }
+                xml.plain { path in
+                    path += prefix
+                    Self.append(name, isFolder: isFolder, to: &path)
+                }
             }
         }
     }
 
+    /// Returns what an item's properties are computed from.
+    ///
+    /// - Parameter href: The item's path, which only its locks need.
     private func view(
         of item: Item, in located: LocatedItem, as role: DriveRole? = nil, locks: [Lock],
-        href: () -> String
+        href: String
     ) -> ItemView {
         let isSelf = item.number == located.item.number
         var view = ItemView(
@@ -314,11 +326,12 @@ struct Listing {
             role: role ?? located.role, mount: self.mount)
         view.appLock = self.appLocks[item.number]
         // An office application would take its own user's lock for somebody else's.
-        view.locks = locks.filter { !self.request.subject.isExempt(from: $0) }.map { lock in
-            ActiveLock(
-                lock, seenAt: href(), nameCount: self.folder.names.count + (isSelf ? 0 : 1),
-                ancestors: located.ancestors + (isSelf ? [] : [item.number]),
-                now: self.request.drives.clusterTime)
+        for lock in locks where !self.request.subject.isExempt(from: lock) {
+            view.locks.append(
+                ActiveLock(
+                    lock, seenAt: href, nameCount: self.folder.names.count + (isSelf ? 0 : 1),
+                    ancestors: located.ancestors + (isSelf ? [] : [item.number]),
+                    now: self.request.drives.clusterTime))
         }
         view.isFavorite = self.favorites.contains(DriveItem(item.number, in: self.drive))
         view.sharees = self.sharees[item.number] ?? []
