@@ -111,7 +111,7 @@ struct CopyBatch: Sendable {
             var file = FileBatch.File(bytes, to: entries[source.index].place)
             (file.attributes, file.details, file.precondition) = (head.attributes, details, .absent)
             if !self.job.isMove { file.details.author = nil }
-            (file.declared.wantsSHA256, file.declared.wantsMD5) = (true, head.etag.isMD5)
+            (file.declared.wantsSHA256, file.declared.wantsMD5) = (true, !head.etag.isFromSHA256)
             indices.append(source.index)
             files.append(file)
         }

@@ -116,7 +116,7 @@ package struct FileUploads: Sendable {
         declared.sizeBytes = upload.plan.size(of: number) ?? declared.sizeBytes
         // A client that resumes compares it with its file.
         declared.wantsSHA256 = true
-        // Release 0.3.0 would give all files the same ETag if it completed them from other parts.
+        // A part without an MD5 is a new format, since the file's ETag is derived from its parts'.
         let isConfirmed = self.drives.objects.metadata.cluster.isKnownToHave(.release04)
         declared.wantsMD5 = declared.wantsMD5 || !isConfirmed
         let start = UInt64(number.rawValue - 1) * upload.plan.partBytes
