@@ -39,11 +39,13 @@ package final class Basis: Sendable {
 
     /// Lets caches skip the values that would keep the task from its lease.
     package let history: History?
+    /// Whether the lease will last only seconds. See `ignoringIfBrief`.
+    private let isBrief: Bool
     private let began: Instant
     private let state = Mutex<[Read]?>([])
 
-    package init(at now: Instant, history: History? = nil) {
-        (self.began, self.history) = (now, history)
+    package init(at now: Instant, history: History? = nil, isBrief: Bool = false) {
+        (self.began, self.history, self.isBrief) = (now, history, isBrief)
     }
 
     /// All that was read, or `nil` if a change to any of it might cause no invalidation.
@@ -85,5 +87,14 @@ package final class Basis: Sendable {
     ) async rethrows -> Value {
         Self.current?.note(invalidations, from: slot)
         return try await Self.$current.withValue(nil) { try await lookup() }
+    }
+
+    /// Runs a lookup that has no invalidations, but whose result may be a few seconds old. Only a
+    /// brief lease can depend on it.
+    package static func ignoringIfBrief<Value>(_ lookup: () async throws -> Value) async rethrows
+        -> Value
+    {
+        guard Self.current?.isBrief == true else { return try await lookup() }
+        return try await Self.using(only: [], from: nil, lookup)
     }
 }

@@ -20,13 +20,27 @@ extension ClusterClient {
             of: group, ReadIndexRequest(group: group, replica: replica), deadline: deadline)
     }
 
+    /// Returns a read index without waiting, or `nil` unless this node is the group's only voter.
+    package func soleVoterReadIndex(of group: GroupID) -> LogIndex? {
+        self.state.withLock { $0.localReplicas }?.soleVoterReadIndex(of: group)
+    }
+
     /// Long-polls a replica for the invalidations of the entries after `after`.
     ///
+    /// - Parameter loop: The caller's loop.
     /// - Throws: `CallError` if the call fails. It is not retried.
     package func follow(
-        _ group: GroupID, after: LogIndex, at node: NodeID, deadline: Instant
+        _ group: GroupID, after: LogIndex, at node: NodeID, on loop: any EventLoop,
+        deadline: Instant
     ) async throws(CallError) -> FollowResponse {
-        let head = FollowRequest(group: group, after: after).encoded
+        let request = FollowRequest(group: group, after: after)
+        if node == self.node, let replicas = self.state.withLock({ $0.localReplicas }) {
+            let response = await replicas.answer(request, on: loop)
+            // A canceled poll returns at once, and its caller would spin.
+            if Task.isCancelled { throw .cancelled(mayHaveRun: true) }
+            return response
+        }
+        let head = request.encoded
         let response = try await self.call(
             GroupRoutes.Route(node), PeerRequest(kind: MetaCallKind.follow, head: head),
             deadline: deadline)
@@ -141,6 +155,12 @@ package protocol LocalReplicas: Sendable {
     func answer(
         _ request: ProposeRequest, by deadline: Instant
     ) async throws(CallError) -> ProposeResponse
+
+    /// Answers a long poll for invalidations, and waits on the caller's loop.
+    func answer(_ request: FollowRequest, on loop: any EventLoop) async -> FollowResponse
+
+    /// Returns a group's commit index if this node is its only voter. Never blocks.
+    func soleVoterReadIndex(of group: GroupID) -> LogIndex?
 
     /// Answers from memory. Never blocks.
     func answerFromMemory(_ query: AnyQuery, in group: GroupID) -> LocalAnswer?

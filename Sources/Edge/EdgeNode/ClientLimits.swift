@@ -46,9 +46,7 @@ final class ClientLimits: Sendable {
             clients.append(salt)
         }
         if let network = Self.network(of: exchange.clientAddress) { clients.append(network ^ salt) }
-        if let session = UserAuthenticator.token(of: exchange) {
-            clients.append(StableHash.of(session.utf8))
-        }
+        if let session = exchange.sessionHash { clients.append(session) }
         return clients
     }
 
@@ -58,12 +56,14 @@ final class ClientLimits: Sendable {
     }
 
     /// Counts a request of `HotPath`, or returns `false` without counting if `admit` must decide.
-    func admitHot(_ request: HTTPRequest) -> Bool {
+    ///
+    /// - Parameter session: The request's `sessionHash`, if its lease knows it.
+    func admitHot(_ request: HTTPRequest, session: UInt64?) -> Bool {
         let (requests, bytes) = self.state.withLock { ($0.requests != nil, $0.bytes != nil) }
         guard requests || bytes else { return true }
-        guard !request.head.headers.contains("cookie") else { return false }
-        guard let network = Self.network(of: request.clientAddress) else { return true }
-        return !bytes && self.countRequest(of: [network]) == nil
+        guard session != nil || !request.head.headers.contains("cookie") else { return false }
+        let clients = [Self.network(of: request.clientAddress), session].compactMap { $0 }
+        return clients.isEmpty || !bytes && self.countRequest(of: clients) == nil
     }
 
     /// Counts a request. Returns how long the client must wait, or `nil` if the request may be

@@ -110,7 +110,8 @@ final class EdgeRouter: HTTPResponder {
         let url = bucket == nil ? site ?? self.hosts.publicURL : nil
         let isStrict = request.usesHTTPS(at: url) && EdgeHosts.allowsHSTS(request.host(at: url))
         let headers = isStrict ? self.strictHeaders : self.commonHeaders
-        let requestClass = RequestClass.of(request.head, hostNamesBucket: bucket != nil)
+        var requestClass = RequestClass.of(request.head, hostNamesBucket: bucket != nil)
+        requestClass.addSessionKey(for: request)
         let hit =
             bucket == nil
             ? self.respondNow(to: request, requestClass, id, headers, began, transport) : nil
@@ -150,17 +151,17 @@ final class EdgeRouter: HTTPResponder {
         _ headers: HeaderBlock, _ began: Instant, _ transport: HTTPExchange
     ) -> LeaseTable.Hit? {
         // CORS rules and share links may need a call to a group.
-        guard let key = requestClass.reuseKey, requestClass.credential != .shareLink,
+        guard let key = requestClass.leaseKey, requestClass.credential != .shareLink,
             HotPath.accepts(request), !request.head.headers.contains("origin"),
             !requestClass.exposesSecret(request),
-            let hit = self.leases.find(key, for: request, at: began), !hit.needsReadIndex,
+            let hit = self.leases.find(key, for: request, at: began), self.leases.isCurrent(hit),
             let body = self.hot.slices.hotBytes(of: hit.content),
             let head = self.hot.head(
                 of: hit.response, body: body, for: request.head, as: hit.use, id: id,
                 commonHeaders: headers),
             request.cacheForRedirect(
                 with: requestClass.credential, at: self.hosts.publicURL, in: self.cluster) == nil,
-            self.limits.admitHot(request)
+            self.limits.admitHot(request, session: hit.session)
         else { return nil }
         self.leases.record(hit, client: request.clientAddress, on: transport.loop)
         if self.hot.send(head, body, of: hit.response, for: hit.tenant, to: transport) {

@@ -19,9 +19,16 @@ import Signing
 /// Serves the files API (`/v1`) and the presigned API.
 package struct FilesAPI: EdgeAPI {
     package static let pathPrefix = Array("/v1/".utf8)
+    private static let contentPrefix = Array("/v1/content/".utf8)
 
     package static func handles(_ head: RequestHead) -> Bool {
         head.path.starts(with: Self.pathPrefix) || FilesRoute.isPresignedCall(head)
+    }
+
+    package static func classify(_ head: RequestHead) -> RequestClass {
+        var requestClass = RequestClass(head, for: Self.self)
+        requestClass.isRepeatableForSession = head.path.starts(with: Self.contentPrefix)
+        return requestClass
     }
 
     package static func acceptsCompressedBody(_ head: RequestHead) -> Bool {

@@ -151,7 +151,7 @@ import Wire
         var lengthBytes: UInt64 { self.body.lengthBytes }
     }
 
-    /// Returns the headers that `begin` adds for a GET without conditions, ranges, `Authorization`
+    /// Returns the headers that `begin` adds for a GET without conditions, ranges, an S3 signature
     /// and `Accept-Encoding`.
     func wholeHeaders(of head: ObjectHead) -> HeaderBlock {
         var headers = HeaderBlock()

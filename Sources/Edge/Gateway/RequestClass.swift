@@ -1,4 +1,5 @@
 import HTTPSyntax
+import HTTPTransport
 
 /// A request's API, its kind of credential and its cache key. Edges and cache nodes determine them
 /// once, from the head alone, so nothing here has been verified.
@@ -26,8 +27,16 @@ package struct RequestClass: Sendable {
     package var isPublic: Bool
     /// See `EdgeAPI.bucketNameOffset`. It is `nil` if the request isn't for a bucket.
     package var bucketNameOffset: Int?
-    /// All that the answer depends on, or `nil` if the request neither finds nor leaves a lease.
+    /// All that the answer depends on, or `nil` if clients share no lease for the request.
     package let reuseKey: ReuseKey?
+    /// Whether an edge may repeat a download for the same session. The API must do nothing for it
+    /// besides returning it, since it won't see the repetitions.
+    package var isRepeatableForSession = false
+    /// Set by `addSessionKey`.
+    package private(set) var sessionKey: SessionKey?
+
+    /// The key under which an edge finds and leaves a lease for one of its own clients.
+    package var leaseKey: ReuseKey? { self.reuseKey ?? self.sessionKey?.key }
 
     package init(
         _ head: RequestHead, for api: any EdgeAPI.Type, _ credential: Credential = .other,
@@ -40,5 +49,10 @@ package struct RequestClass: Sendable {
         self.isPublic = credential != .other && (isRead || head.method == .options)
         // An API may refuse a second credential, and caching must not change that answer.
         self.reuseKey = isRead && !head.headers.contains("authorization") ? key : nil
+    }
+
+    /// Gives the request a `SessionKey`, if it may have one.
+    package mutating func addSessionKey(for request: HTTPRequest) {
+        if self.isRepeatableForSession { self.sessionKey = SessionKey(request) }
     }
 }

@@ -33,6 +33,13 @@ package struct WebDAVAPI: EdgeAPI {
         return (isProbe || head.hasPathPrefix(self.prefix)) && !head.isOnlyForS3
     }
 
+    /// The paths of this API have no `SyncDevice`, which would have to learn of each download.
+    package static func classify(_ head: RequestHead) -> RequestClass {
+        var requestClass = RequestClass(head, for: Self.self)
+        requestClass.isRepeatableForSession = true
+        return requestClass
+    }
+
     package func respond(to exchange: APIExchange) async throws -> Download? {
         guard exchange.head.method != .options else {
             await Self.options(exchange)

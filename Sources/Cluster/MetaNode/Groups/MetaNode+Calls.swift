@@ -50,7 +50,8 @@ extension MetaNode {
             case MetaCallKind.storeWork:
                 return try await request.serve { try await self.work($0, for: peer) }
             case MetaCallKind.follow:
-                let answer = await self.answer(try FollowRequest(decoding: request.head))
+                let answer = await self.answer(
+                    try FollowRequest(decoding: request.head), on: self.loop)
                 return .response(PeerResponse(fitting: answer.encoded))
             case MetaCallKind.readIndex:
                 return try await request.serve { try await self.commitIndex($0) }
@@ -270,15 +271,19 @@ extension MetaNode {
     /// How long a follow request is held open when there is nothing to report.
     private static let followHold: Duration = .seconds(1)
 
-    private nonisolated func answer(_ request: FollowRequest) async -> FollowResponse {
+    package nonisolated func answer(
+        _ request: FollowRequest, on loop: any EventLoop
+    ) async -> FollowResponse {
         guard let feed = self.states[request.group]?.feed else { return .refused(.noSuchGroup) }
         guard !self.isFenced(request.group) else { return .refused(.notLeader(hint: nil)) }
         if let update = feed.invalidations(after: request.after) { return .invalidations(update) }
         // A replica that is cut off would report that nothing has changed, indefinitely.
-        guard await RoutingCalls(self).hasResponsiveLeader(request.group, on: self) else {
+        if self.soleVoterReadIndex(of: request.group) == nil,
+            !(await RoutingCalls(self).hasResponsiveLeader(request.group, on: self))
+        {
             return .refused(.notLeader(hint: nil))
         }
-        _ = await feed.wait(for: request.after.next, atMost: Self.followHold, on: self.loop)
+        _ = await feed.wait(for: request.after.next, atMost: Self.followHold, on: loop)
         guard !self.isFenced(request.group) else { return .refused(.notLeader(hint: nil)) }
         return feed.invalidations(after: request.after).map { .invalidations($0) } ?? .nothing
     }

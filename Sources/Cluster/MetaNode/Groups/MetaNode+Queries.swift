@@ -156,11 +156,9 @@ extension MetaNode {
         of group: GroupID, for follower: NodeID? = nil, by deadline: Instant? = nil
     ) async -> Result<LogIndex, GroupRefusal> {
         self.counters.readIndexes.add()
-        if let state = self.states[group], let commit = state.soleVoter.commit,
-            !self.isFenced(group)
-        {
+        if let commit = self.soleVoterReadIndex(of: group) {
             if follower == self.node { return .success(commit) }
-            if follower == nil, let applied = state.feed.through, applied >= commit {
+            if follower == nil, let applied = self.states[group]?.feed.through, applied >= commit {
                 return .success(applied)
             }
         }
@@ -224,6 +222,13 @@ extension MetaNode: LocalReplicas {
             case .response: throw .refused(code: MetaCallRefusal.state, message: "\(error)")
             }
         }
+    }
+
+    package nonisolated func soleVoterReadIndex(of group: GroupID) -> LogIndex? {
+        guard let commit = self.states[group]?.soleVoter.commit, !self.isFenced(group) else {
+            return nil
+        }
+        return commit
     }
 
     package nonisolated func answerFromMemory(

@@ -31,7 +31,9 @@ struct SessionToken: Credential {
         // password, two-factor authentication is up to the identity provider.
         if earlier == nil, found.session.mayManageAccount, !found.hasTwoFactor,
             found.user.mayHavePassword,
-            try await self.users.directory.policy(deadline: lookups.deadline).requiresTwoFactor
+            try await Basis.ignoringIfBrief({
+                try await self.users.directory.policy(deadline: lookups.deadline).requiresTwoFactor
+            })
         {
             // The user may finish the setup at another edge, and must then be let in at once.
             self.users.forget(self.token)

@@ -16,6 +16,8 @@ struct UserPassword: Credential {
     func verify(_ lookups: Lookups, since earlier: Identity<SignedInUser>?) async throws
         -> Identity<SignedInUser>
     {
+        // A lease would tell a right guess from a wrong one while guesses are throttled.
+        Basis.current?.noteUntracked()
         // A transfer may outlast the session that its password opened.
         guard let earlier = earlier?.holder,
             earlier.session.expires - self.users.environment.wallClock

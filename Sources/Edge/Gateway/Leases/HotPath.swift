@@ -11,8 +11,8 @@ import Telemetry
 package struct HotPath: Sendable {
     /// Request headers that need the ordinary path.
     private static let unusualHeaders: [StaticString] = [
-        "authorization", "range", "if-match", "if-none-match", "if-modified-since",
-        "if-unmodified-since", "cache-control", "content-encoding", "prefer",
+        "range", "if-match", "if-none-match", "if-modified-since", "if-unmodified-since",
+        "cache-control", "content-encoding", "prefer",
     ]
     private static let headerBytes = 768
 

@@ -51,6 +51,8 @@ final class IssuedLease: Sendable {
     /// Who is charged for its use.
     let tenant = TenantContext.current.tenant
     let audit: ReadAudit.Recorder?
+    /// The hash by which rate limits know the session, if the lease has a `SessionKey`.
+    let session: UInt64?
     /// The conditions of reuse, or `nil` if the lease serves one request.
     let options: Options?
     let sizeBytes: Int
@@ -70,6 +72,7 @@ final class IssuedLease: Sendable {
         self.access = Authorization(on: exchange.loop)
         self.access.adoptChecks(of: exchange.authorization)
         self.audit = audit
+        self.session = exchange.requestClass.sessionKey.flatMap { _ in exchange.sessionHash }
         self.options = options
         self.transfers = Mutex(Transfers(lastActive: self.issued))
         let contentBytes =

@@ -16,9 +16,9 @@ import Wire
 /// Issues an edge's leases, and drops them when the groups invalidate what they depend on.
 ///
 /// A cache node gets a lease in place of a download. The edge reuses leases for its own clients
-/// too, so that a hot URL skips its API. Either way, a response is repeated for up to a day without
-/// authorizing the request again. So one missed change would keep serving a revoked link or a
-/// replaced file.
+/// too, so that a hot URL or a session's hot file skips its API. Either way, a response is repeated
+/// for up to a day without authorizing the request again. So one missed change would keep serving a
+/// revoked link or a replaced file.
 ///
 /// Each group streams *invalidations* to the edge: hashes that name what a log entry has changed. A
 /// lease's *targets* are the hashes in its basis, and its groups as a whole, which are invalidated
@@ -53,6 +53,8 @@ package final class LeaseTable: Sendable {
         /// The path for which a cache node got a small file's chunk, by node and chunk. Both are
         /// hashes, and each entry has size 1.
         var attached = SieveCache<UInt64, UInt64>(capacityBytes: 1 << 16)
+        /// When a request with a `SessionKey` last went to its API. Each entry has size 1.
+        var lastSeen = SieveCache<UInt64, Instant>(capacityBytes: 1 << 14)
     }
 
     /// A lease that may serve a request of one of the edge's own clients.
@@ -61,8 +63,10 @@ package final class LeaseTable: Sendable {
         package let use: LeaseUse
         package let tenant: Tenant
         /// Whether the edge must first catch up with the lease's groups.
-        package let needsReadIndex: Bool
+        let needsReadIndex: Bool
 
+        /// See `IssuedLease.session`.
+        package var session: UInt64? { self.lease.session }
         package var response: ReadyResponse { self.lease.response }
         package var content: ReadableContent { self.lease.content }
     }
@@ -111,15 +115,17 @@ package final class LeaseTable: Sendable {
     /// - Returns: Whether it has responded.
     /// - Throws: What `ReadyResponse.serve` throws.
     package func reuse(for exchange: APIExchange) async throws -> Bool {
-        guard let key = exchange.requestClass.reuseKey, exchange.cacheNode == nil,
+        guard let key = exchange.requestClass.leaseKey, exchange.cacheNode == nil,
             let hit = self.find(key, for: exchange.request, at: exchange.loop.now),
             exchange.cacheForRedirect == nil
         else { return false }
-        if hit.needsReadIndex {
-            // A share link or public object must see every acknowledged change, even one of a
-            // moment ago. So wait for the streams to deliver those, and see if the lease survives.
+        if !self.isCurrent(hit) {
+            // All but signed URLs must see every acknowledged change, even one of a moment ago. So
+            // wait for the streams to deliver those, and see if the lease survives.
             for group in hit.lease.options?.groups ?? [] {
-                guard await self.headCache.catchUp(with: group) else { return false }
+                guard await self.headCache.catchUp(with: group, on: exchange.loop) else {
+                    return false
+                }
             }
             guard self.state.withLock({ $0.index.isWatched(hit.lease) }) else { return false }
         }
@@ -144,6 +150,14 @@ package final class LeaseTable: Sendable {
         return Hit(
             lease: lease, use: use, tenant: lease.tenant.at(request.clientAddress),
             needsReadIndex: options.needsReadIndex)
+    }
+
+    /// Returns whether a hit may be served without waiting for its groups.
+    package func isCurrent(_ hit: Hit) -> Bool {
+        guard hit.needsReadIndex else { return true }
+        // The order matters: the stream may have dropped the lease since it was found.
+        return hit.lease.options?.groups.allSatisfy(self.headCache.isCaughtUp) == true
+            && self.state.withLock { $0.index.isWatched(hit.lease) }
     }
 
     /// Counts a hit that is being served, also in the audit log.
@@ -186,6 +200,16 @@ package final class LeaseTable: Sendable {
     /// anyway, because its `ReuseKey` lacks something that can influence it.
     package func makeBasis(for exchange: APIExchange) -> Basis? {
         let (head, credential) = (exchange.head, exchange.requestClass.credential)
+        if let key = exchange.requestClass.sessionKey {
+            // Most files are downloaded once, and a lease would only cost them time.
+            let now = exchange.loop.now
+            let last = self.state.withLock { state in
+                defer { state.lastSeen.insert(now, for: key.digest, sizeBytes: 1) }
+                return state.lastSeen.peek(key.digest)
+            }
+            guard let last, now - last < SessionKey.lifetime * 2 else { return nil }
+            return Basis(at: now, history: self.hasChanged, isBrief: true)
+        }
         guard exchange.requestClass.reuseKey != nil, head.method == .get else { return nil }
         // At an edge, presigned reads stay linearizable. A cache node builds its own key, for the
         // credential that it sees. If it takes a bucket's folder `s` for a share link, that key
@@ -208,9 +232,11 @@ package final class LeaseTable: Sendable {
     package func send(
         _ download: Download, to exchange: APIExchange, basis: Basis?, commonHeaderBytes: Int
     ) async throws {
-        // A lease is for a whole body, and a download limit counts the bytes that are sent.
+        // A lease is for a whole body, and a download limit counts the bytes that are sent. Its
+        // content also enters the cache, which one user's large file would only flush.
         guard basis?.reads != nil || exchange.cacheNode != nil, exchange.head.method == .get,
-            download.part == nil, exchange.admitDownload == nil
+            download.part == nil, exchange.admitDownload == nil,
+            exchange.requestClass.sessionKey == nil || download.head.size <= SliceCache.sliceBytes
         else { return try await download.send(to: exchange) }
         let (reader, settings) = (try await download.open(exchange), download.response)
         let rules = exchange.cacheNode == nil ? [] : await self.rules(at: exchange.bucketPath)
@@ -235,8 +261,8 @@ package final class LeaseTable: Sendable {
             }
         }
         guard let node = exchange.cacheNode?.node else {
-            if options != nil, let reuseKey = exchange.requestClass.reuseKey {
-                _ = add(.request(reuseKey.detached))
+            if options != nil, let key = exchange.requestClass.leaseKey {
+                _ = add(.request(key.detached))
             }
             return try await response.send(reader, to: exchange, as: LeaseUse(.issued))
         }
@@ -277,7 +303,9 @@ package final class LeaseTable: Sendable {
         at now: Timestamp
     ) -> IssuedLease.Options? {
         let (control, limits) = (head.cacheControl(at: now), exchange.authorization.limits)
-        let limit = min(limits.expires.map { $0 - now } ?? Self.maxLifetime, Self.maxLifetime)
+        let isForSession = exchange.requestClass.sessionKey != nil
+        let longest = isForSession ? SessionKey.lifetime : Self.maxLifetime
+        let limit = min(limits.expires.map { $0 - now } ?? longest, longest)
         let lifetime = min(control?.lifetime ?? limit, limit)
         // Serving stale content in an outage must not outlast the URL either.
         let stale = min(control?.staleIfError ?? .zero, limit - lifetime)
@@ -293,7 +321,8 @@ package final class LeaseTable: Sendable {
             targets: Self.targets(of: reads, in: groups),
             isInBucket: isInBucket,
             // Only a signed URL may return content from before an acknowledged write (P2).
-            needsReadIndex: [.shareLink, .anonymous].contains(exchange.requestClass.credential))
+            needsReadIndex: isForSession
+                || [.shareLink, .anonymous].contains(exchange.requestClass.credential))
     }
 
     private static func targets(

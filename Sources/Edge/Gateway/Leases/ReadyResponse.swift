@@ -173,7 +173,8 @@ package final class ReadyResponse: Sendable {
     private func wantsWhole(_ request: RequestHead) -> Bool {
         let headers = request.headers
         return request.method == .get && Conditions(headers)?.isEmpty == true
-            && !headers.contains("range") && !headers.contains("authorization")
+            && !headers.contains("range")
+            && headers.first("authorization")?.starts(with: "AWS".utf8) != true
             && !(self.isCompressible && headers.contains("accept-encoding"))
     }
 

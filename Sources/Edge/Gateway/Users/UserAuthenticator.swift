@@ -325,3 +325,10 @@ package final class UserAuthenticator: Sendable {
             ?? []
     }
 }
+
+extension APIExchange {
+    /// Identifies the request's session token for rate limits. It hasn't been verified.
+    package var sessionHash: UInt64? {
+        UserAuthenticator.token(of: self).map { StableHash.of($0.utf8) }
+    }
+}

@@ -58,7 +58,10 @@ import Primitives
     private let cluster: ClusterClient
     private let callTimeout: Duration
     private let admissions = FairBudget(capacity: 1)
-    private let policies = UserDirectory.settingCache(of: AccountPolicy.self)
+    /// A lease may rest on the policy for a while longer.
+    private let policies = TTLCache<Key, AccountPolicy>(
+        lifetime: UserDirectory.lifetime - SessionKey.lifetime,
+        maxStaleAge: UserDirectory.maxPolicyAge, maxEntries: 1)
     private let brands = UserDirectory.settingCache(of: PageBrand.self)
     private let configs = UserDirectory.settingCache(of: ClusterConfig.self)
     private let displayNames = TTLCache<UserName, String>(
@@ -83,7 +86,7 @@ import Primitives
     /// Evicts the policy from this edge's cache after it has changed.
     package func forgetPolicy() { self.policies.forget(.all) }
 
-    /// Returns the configuration without its secrets. It is as fresh as the policy.
+    /// Returns the configuration without its secrets. It may be 5 s old.
     package func config(deadline: Instant? = nil) async throws -> ClusterConfig {
         try await self.configs.valueOrStale(
             .all, in: self.environment, deadline: deadline ?? self.deadline

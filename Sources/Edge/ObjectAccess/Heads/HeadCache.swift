@@ -215,6 +215,14 @@ package final class HeadCache: Sendable {
     func readIndex(
         of group: GroupID, deadline: Instant
     ) async throws(ClusterError) -> LogIndex {
+        let asked = self.environment.now
+        let local = self.state.withLock { state -> LogIndex? in
+            guard let index = self.soleVoterReadIndex(of: group, state) else { return nil }
+            self.use(group, at: asked, &state)
+            state.cache.confirmed(index, askedAt: asked, of: group)
+            return index
+        }
+        if let local { return local }
         while true {
             let answer = await withUnsafeContinuation { (waiter: RoundWaiter) in
                 let now = self.environment.now
@@ -232,6 +240,16 @@ package final class HeadCache: Sendable {
                 else { throw error }
             }
         }
+    }
+
+    /// Returns a read index if this node's replica is the only voter and feeds the stream, unless
+    /// `forgetIfInDoubt` would have work to do.
+    private func soleVoterReadIndex(of group: GroupID, _ state: borrowing State) -> LogIndex? {
+        guard let known = state.groups[group], known.polled == self.cluster.node,
+            !known.wasInterrupted, let index = self.cluster.soleVoterReadIndex(of: group),
+            known.fenceCount == self.cluster.localFenceCount, index >= state.cache.committed(group)
+        else { return nil }
+        return index
     }
 
     private func runRounds(of group: GroupID) async {
@@ -303,17 +321,27 @@ package final class HeadCache: Sendable {
 
     /// Waits until the observers have seen every change that was acknowledged before this call.
     /// Returns `false` if the group doesn't answer or its stream lags.
-    package func catchUp(with group: GroupID) async -> Bool {
+    ///
+    /// - Parameter loop: The caller's loop, or `nil` for Raft's.
+    package func catchUp(with group: GroupID, on loop: (any EventLoop)? = nil) async -> Bool {
         let index: LogIndex
         do {
             index = try await self.readIndex(of: group, deadline: self.environment.now)
         } catch { return false }
         guard let waiters = self.state.withLock({ $0.groups[group]?.waiters }) else { return false }
-        if await waiters.wait(for: index, atMost: Self.timeout, on: self.cluster.loop) {
+        if await waiters.wait(for: index, atMost: Self.timeout, on: loop ?? self.cluster.loop) {
             return true
         }
         self.streamLags(group)
         return false
+    }
+
+    /// Returns whether `catchUp` would have nothing to wait for, which only a sole voter can tell.
+    package func isCaughtUp(with group: GroupID) -> Bool {
+        self.state.withLock { state in
+            guard let index = self.soleVoterReadIndex(of: group, state) else { return false }
+            return state.groups[group]?.waiters.reached.map { $0 >= index } ?? false
+        }
     }
 
     // MARK: Streams
@@ -355,7 +383,7 @@ package final class HeadCache: Sendable {
             var isAnswered = false
             do {
                 let answer = try await self.cluster.follow(
-                    group, after: after, at: node,
+                    group, after: after, at: node, on: self.environment.loopRoles.background,
                     deadline: self.environment.now + Self.followTimeout)
                 switch answer {
                 case .invalidations(let update):
