@@ -5,20 +5,23 @@ extension DriveClient {
 
     /// Enough for several batches to be in flight.
     private static let treePageEntries = 5_000
+    private static let listedFields =
+        "id,parent_id,path,kind,name,size,files,folders,updated_at,modified_at,content_hash,"
+        + "version_id,executable,owner_only"
 
     /// Returns one page of a folder's children, or of everything below it in depth-first order.
     ///
-    /// - Parameter snapshot: That of the previous page's `tree`, if the listing is deep.
+    /// - Parameters:
+    ///   - snapshot: That of the previous page's `tree`, if the listing is deep.
+    ///   - limit: The most entries, or `nil` for a whole page.
+    ///   - fields: The members of each entry, separated by commas, or `nil` for the usual ones.
     package func children(
         ofFolder id: String, isDeep: Bool = false, after cursor: String?, snapshot: String? = nil,
-        about subject: String
+        limit: Int? = nil, fields: String? = nil, about subject: String
     ) async throws(FileClientError) -> (files: [FileDocument], next: String?, tree: TreeDocument?) {
         let place = cursor.map { [("cursor", $0)] } ?? []
-        let limit = isDeep ? Self.treePageEntries : TransferBounds.pageKeys
-        let fields =
-            "id,parent_id,path,kind,name,size,files,folders,updated_at,modified_at,content_hash,"
-            + "version_id,executable,owner_only"
-        let query = [("limit", "\(limit)"), ("fields", fields)] + place
+        let limit = limit ?? (isDeep ? Self.treePageEntries : TransferBounds.pageKeys)
+        let query = [("limit", "\(limit)"), ("fields", fields ?? Self.listedFields)] + place
         let (files, next): ([FileDocument]?, String?)
         var tree: TreeDocument?
         if isDeep {

@@ -6,6 +6,11 @@ import Synchronization
 /// Drives, over the files API. As in sync, small files are transferred in batches, and large ones
 /// in blocks, of which only the changed ones are sent.
 struct DriveStore: RemoteStore {
+    /// The shortest page for `usage`. Fewer entries would save less than another request costs.
+    private static let minUsageEntries = 32
+    /// How much longer each further page for `usage` is.
+    private static let usagePageFactor = 8
+
     let client: FileClient
 
     var drives: DriveClient { self.objects.drives }
@@ -56,7 +61,10 @@ struct DriveStore: RemoteStore {
         } while cursor != nil
     }
 
-    /// Reads the totals that folders store. A folder is listed only to find its subfolders.
+    /// Reads the totals that folders store.
+    ///
+    /// No index has a folder's subfolders alone, so they must be found among its files. A folder is
+    /// therefore listed only if it has any, and in growing pages only as far as the last one.
     func usage(
         of path: RemotePath, depth: Int, show: (Usage) -> Bool
     ) async throws(FileClientError) {
@@ -65,17 +73,20 @@ struct DriveStore: RemoteStore {
             async throws(FileClientError) -> Bool
         {
             var unseen = depth > 0 ? folder.folderCount : 0
+            var limit = max(unseen, Self.minUsageEntries)
             var cursor: String?
             while unseen > 0 {
+                limit = min(limit, TransferBounds.pageKeys)
                 let page = try await self.drives.children(
-                    ofFolder: folder.id, after: cursor, about: path.description)
+                    ofFolder: folder.id, after: cursor, limit: limit,
+                    fields: "id,kind,name,size,files,folders", about: path.description)
                 for child in page.files where child.isFolder {
                     unseen -= 1 + child.folderCount
                     guard try await visit(child, at: key + child.name + "/", depth - 1) else {
                         return false
                     }
                 }
-                cursor = page.next
+                (cursor, limit) = (page.next, Self.usagePageFactor * limit)
                 if cursor == nil { break }
             }
             let name = key.isEmpty ? path.bucket : key
