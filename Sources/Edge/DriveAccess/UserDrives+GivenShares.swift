@@ -67,6 +67,14 @@ extension UserDrives {
         return page
     }
 
+    /// Returns whether a drive is known to have at most so many grants and links. The count is the
+    /// owner's, so it may only decide how to read them.
+    package func hasAtMost(_ count: Int, sharesIn drive: BucketName) async throws -> Bool {
+        let usage = try await self.access.usage(of: drive, deadline: self.deadline)
+        // Unfinished uploads count too.
+        return usage.map { $0.row.auxiliaryItems <= count } ?? false
+    }
+
     /// Returns how many of the first shares fit on a page. One always does.
     private static func fittingCount(of shares: [ItemShare], limit: Int) -> Int {
         var sizeBytes = 0

@@ -128,18 +128,23 @@ import WebDAV
     ///
     /// No index has them. They are found among the folder's children or among the drive's shares,
     /// and either may be huge. So both are read in turns, in growing steps, until one has ended.
+    /// If the drive's shares are known to fit into the first step, they come first.
     private func sharedChildren(of folder: ItemNumber, in drive: BucketName) async throws -> Set<
         ItemNumber
     > {
         var (items, limit) = (Set<ItemNumber>(), Self.firstChildren)
+        let hasFewShares = try await self.request.userDrives.hasAtMost(
+            limit / Self.childrenPerShare, sharesIn: drive)
         var after: [UInt8]?
         var cursor: ItemShare.Cursor?
         repeat {
-            let page = try await self.request.drive(drive).page(
-                of: ItemPath(from: folder), after: after, limit: limit, withSharing: true)
-            items.formUnion(page.shared + page.linked)
-            after = page.nextKey
-            guard after != nil else { break }
+            if !hasFewShares || cursor != nil {
+                let page = try await self.request.drive(drive).page(
+                    of: ItemPath(from: folder), after: after, limit: limit, withSharing: true)
+                items.formUnion(page.shared + page.linked)
+                after = page.nextKey
+                guard after != nil else { break }
+            }
             let shares = try await self.request.userDrives.changeableShares(
                 in: [drive], after: cursor, limit: limit / Self.childrenPerShare
             ) { _ in true }
