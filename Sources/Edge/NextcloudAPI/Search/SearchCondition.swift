@@ -35,6 +35,12 @@ package indirect enum SearchCondition: Equatable {
             self.pattern = WildcardPattern(self.folded, any: UInt8(ascii: "%"), one: nil)
             self.number = SearchCondition.number(text)
         }
+
+        /// The longest part of the text without a wildcard.
+        fileprivate var longestPart: String {
+            let parts = self.text.splitBytes(separator: "%")
+            return parts.max { $0.utf8.count < $1.utf8.count }.map(String.init) ?? ""
+        }
     }
 
     case all([SearchCondition])
@@ -143,64 +149,43 @@ package indirect enum SearchCondition: Equatable {
     /// What a user typed into a search box, if the condition is only that a name contains it.
     var typedText: String? {
         guard case .compares(.like, property: "displayname", let pattern) = self else { return nil }
-        return pattern.text == "%\(self.namePart)%" ? self.namePart : nil
+        return pattern.text == "%\(pattern.longestPart)%" ? pattern.longestPart : nil
     }
 
     // MARK: Optimizations
 
-    /// A substring that every matching name contains, or the empty string.
-    package var namePart: String {
+    /// What the search index can test. Every matching item passes at least one of them.
+    package var preselections: [Preselection] {
         switch self {
-        case .compares(.like, property: "displayname", let pattern):
-            pattern.text.splitBytes(separator: "%").max { $0.utf8.count < $1.utf8.count }.map(
-                String.init)
-                ?? ""
-        case .all(let parts): parts.map(\.namePart).max { $0.utf8.count < $1.utf8.count } ?? ""
-        case .any, .not, .isFolder, .compares: ""
+        case .all(let parts): Preselection.all(of: parts.map(\.preselections))
+        case .any(let parts): Preselection.any(of: parts.map(\.preselections))
+        case .not, .isFolder: [Preselection()]
+        case .compares(let comparison, let property, let literal):
+            [Self.preselection(comparison, property, literal)]
         }
     }
 
-    /// A time that every matching item was last modified before, if the condition names one.
-    var modifiedBefore: Timestamp? {
-        switch self {
-        case .compares(.less, property: "getlastmodified", let literal),
-            .compares(.lessOrEqual, property: "getlastmodified", let literal):
-            literal.number.map {
-                // Items are compared in whole seconds, so `lte 10` also matches one modified at
-                // 10.9, and the bound must be 11. Clamping keeps an open bound from overflowing.
-                Timestamp(milliseconds: (min(max($0, 0), 1 << 40) + 1) * 1_000)
-            }
-        case .all(let parts): parts.compactMap(\.modifiedBefore).min()
-        case .any, .not, .isFolder, .compares: nil
-        }
-    }
-
-    /// A time that no matching item was last modified before, if the condition names one.
-    var modifiedSince: Timestamp? {
-        switch self {
-        case .compares(.greater, property: "getlastmodified", let literal),
-            .compares(.greaterOrEqual, property: "getlastmodified", let literal):
-            guard let seconds = literal.number, seconds > 0 else { return nil }
-            return Timestamp(milliseconds: min(seconds, 1 << 40) * 1_000)
-        case .all(let parts): return parts.compactMap(\.modifiedSince).max()
-        case .any, .not, .isFolder, .compares: return nil
-        }
-    }
-
-    /// The families of media types, one of which every matching item has, or `nil` if the condition
-    /// names none.
-    var mediaFamilies: [ItemType]? {
-        let known: [ItemType] = [.image, .video, .audio]
-        switch self {
-        case .compares(.like, property: "getcontenttype", let literal),
-            .compares(.equal, property: "getcontenttype", let literal):
-            return known.first { literal.folded.starts(with: "\($0)/".utf8) }.map { [$0] }
-        case .all(let parts): return parts.compactMap(\.mediaFamilies).first
-        case .any(let parts):
-            let named = parts.compactMap(\.mediaFamilies)
-            guard named.count == parts.count else { return nil }
-            return known.filter { named.joined().contains($0) }
-        case .not, .isFolder, .compares: return nil
+    private static func preselection(
+        _ comparison: Comparison, _ property: String, _ literal: Literal
+    ) -> Preselection {
+        // Clamping keeps an open bound from overflowing.
+        let seconds = literal.number.map { min(max($0, 0), 1 << 40) }
+        switch (property, comparison) {
+        case ("displayname", .like), ("displayname", .equal):
+            return Preselection(namePart: literal.longestPart)
+        case ("getcontenttype", .like), ("getcontenttype", .equal):
+            let known: [ItemType] = [.image, .video, .audio]
+            let family = known.first { literal.folded.starts(with: "\($0)/".utf8) }
+            return Preselection(mediaFamilies: family.map { [$0] })
+        case ("getlastmodified", .less), ("getlastmodified", .lessOrEqual):
+            // Items are compared in whole seconds, so `lte 10` also matches one modified at 10.9,
+            // and the bound must be 11.
+            return Preselection(
+                modifiedBefore: seconds.map { Timestamp(milliseconds: ($0 + 1) * 1_000) })
+        case ("getlastmodified", .greater), ("getlastmodified", .greaterOrEqual):
+            guard let seconds, seconds > 0 else { return Preselection() }
+            return Preselection(modifiedSince: Timestamp(milliseconds: seconds * 1_000))
+        default: return Preselection()
         }
     }
 

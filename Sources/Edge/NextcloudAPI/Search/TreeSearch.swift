@@ -20,6 +20,8 @@ struct TreeSearch {
         /// The text around the words, if the file was found by its contents.
         var snippet: String?
 
+        fileprivate var item: DriveItem { DriveItem(self.located.item.number, in: self.id.drive) }
+
         /// The approximate memory use of the path. Each name holds two arrays.
         fileprivate var pathBytes: Int { self.names.reduce(0) { $0 + 96 + 2 * $1.utf8.count } }
     }
@@ -34,6 +36,8 @@ struct TreeSearch {
     private static let maxItems = 200_000
     /// Other tasks run after so many items, whose names may be slow to fold and to match.
     private static let itemsPerStep = 64
+    /// How much longer each further page of the index's results is.
+    private static let pageFactor = 4
     /// The most pages that a search in contents reads.
     private static let maxContentPages = 4
     /// The apps can't be told to ask again, so a search waits longer for an index than usual.
@@ -81,7 +85,9 @@ struct TreeSearch {
         if criteria.condition.requiresFavorite {
             try await self.addFavorites(below: Set(folders), to: &found)
         } else {
-            try await self.add(below: folders, to: &found)
+            for preselection in criteria.condition.preselections {
+                try await self.add(preselection, below: folders, to: &found)
+            }
         }
         let named = found.all
         let isCutShort = found.hasUnexamined || named.count < found.addedCount
@@ -109,7 +115,7 @@ struct TreeSearch {
     private func appending(
         _ search: DriveSearch, below folder: DriveItem?, to named: [Found], limit: Int
     ) async -> [Found] {
-        let known = Set(named.map { DriveItem($0.located.item.number, in: $0.id.drive) })
+        let known = Set(named.map(\.item))
         let deadline = self.request.deadline
         var (search, all) = (search, named)
         for _ in 0..<Self.maxContentPages where all.count < limit {
@@ -136,19 +142,24 @@ struct TreeSearch {
         return all
     }
 
-    /// Evaluates the condition for the items that the search index preselects, newest first.
-    private func add(below folders: [DriveItem], to found: inout SearchResults) async throws {
-        let condition = found.criteria.condition
-        let part = condition.namePart
+    /// Evaluates the condition for the items that pass a preselection, newest first, until enough
+    /// of them match.
+    private func add(
+        _ preselection: Preselection, below folders: [DriveItem], to found: inout SearchResults
+    ) async throws {
+        let part = preselection.namePart
         var options = SearchOptions(part.utf8.count <= SearchOptions.maxTextBytes ? part : "")
-        (options.order, options.until) = (.modified, condition.modifiedBefore)
-        options.from = condition.modifiedSince
+        (options.order, options.until) = (.modified, preselection.modifiedBefore)
+        options.from = preselection.modifiedSince
         options.matchesPaths = false
         var search = DriveSearch(options, for: self.request.subject, self.request.drives)
         search.indexingTimeout = Self.indexingTimeout
-        if let families = condition.mediaFamilies { search.preselect(mediaFamilies: families) }
+        if let families = preselection.mediaFamilies { search.preselect(mediaFamilies: families) }
+        // Usually all that pass also match, and the first page is the answer. Otherwise the pages
+        // grow, since each takes another scan of the index.
+        search.limit = min(found.criteria.limit, CatalogLimits.listPage)
         let deadline = self.request.deadline
-        var (count, examined) = (0, 0)
+        var count = 0
         repeat {
             let page = try await search.page(belowAll: folders, deadline: deadline)
             if let drive = page.unavailable.min() {
@@ -156,22 +167,29 @@ struct TreeSearch {
             }
             for result in page.results {
                 count += self.add([result.located], in: result.position.drive, to: &found)
-                examined += 1
-                guard examined.isMultiple(of: Self.itemsPerStep) else { continue }
+                found.examinedCount += 1
+                guard found.examinedCount.isMultiple(of: Self.itemsPerStep) else { continue }
                 try await self.request.exchange.loop.sleep(for: .zero)
             }
             search.after = page.next
-        } while search.after != nil && examined < Self.maxItems && count < found.criteria.limit
-        found.hasUnexamined = search.after != nil
+            search.limit = min(Self.pageFactor * search.limit, CatalogLimits.listPage)
+        } while search.after != nil && found.examinedCount < Self.maxItems
+            && count < found.criteria.limit
+        if search.after != nil { found.hasUnexamined = true }
     }
 
-    /// Adds the mounts themselves. Only those whose names may match are looked up.
+    /// Adds the mounts themselves. Only those whose names and kinds may match are looked up.
     private func addMounts(to found: inout SearchResults) async throws {
-        let part = found.criteria.condition.namePart
-        let named = SearchCondition.compares(
-            .like, property: "displayname", with: .init("%\(part)%"))
+        let alternatives = found.criteria.condition.preselections.map { preselection in
+            let named = SearchCondition.compares(
+                .like, property: "displayname", with: .init("%\(preselection.namePart)%"))
+            // A folder has no media type.
+            return preselection.mediaFamilies == nil ? named : .all([.not(.isFolder), named])
+        }
         let items = self.mounts.filter { mount in
-            named.holds(isFolder: mount.isFolder) { _ in .text(mount.name.description) }
+            SearchCondition.any(alternatives).holds(isFolder: mount.isFolder) { _ in
+                .text(mount.name.description)
+            }
         }.map(\.item)
         let locatedItems = try await self.request.userDrives.locatedItems(of: items)
         for item in items {
@@ -262,15 +280,20 @@ private struct SearchResults {
     let criteria: TreeSearch.Criteria
     private var found: [TreeSearch.Found] = []
     private var pathBytes = 0
-    private(set) var addedCount = 0
+    /// All items that were added. One may pass several preselections.
+    private var added: Set<DriveItem> = []
+    /// The number of items that the index has preselected.
+    var examinedCount = 0
     /// Whether the search has stopped before the last item.
     var hasUnexamined = false
 
     init(_ criteria: TreeSearch.Criteria) { self.criteria = criteria }
 
-    mutating func add(_ found: [TreeSearch.Found]) {
+    var addedCount: Int { self.added.count }
+
+    mutating func add(_ matches: [TreeSearch.Found]) {
+        let found = matches.filter { self.added.insert($0.item).inserted }
         self.found += found
-        self.addedCount += found.count
         self.pathBytes += found.reduce(0) { $0 + $1.pathBytes }
         // Trimming sorts all results, so it waits until twice the limit has accumulated.
         guard self.found.count > 2 * self.criteria.limit || self.pathBytes > 2 * Self.maxPathBytes

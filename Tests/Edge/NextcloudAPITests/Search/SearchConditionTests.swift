@@ -3,13 +3,14 @@ import NextcloudAPI
 import Testing
 
 @Suite struct SearchConditionTests {
+    private func condition(_ xml: String) throws -> SearchCondition {
+        let clause = try XMLElement.read(Array("<where xmlns=\"DAV:\">\(xml)</where>".utf8))
+        return try #require(SearchCondition(clause.children[0]))
+    }
+
     /// A photo that was taken on 3 February 2001.
     private func isFound(_ xml: String) throws -> Bool {
-        let condition = try #require(
-            SearchCondition(
-                try XMLElement.read(Array("<where xmlns=\"DAV:\">\(xml)</where>".utf8)).children[0])
-        )
-        return condition.holds(isFolder: false) { name in
+        try self.condition(xml).holds(isFolder: false) { name in
             switch name {
             case "displayname": .text("Höhle 1.JPG")
             case "getcontenttype": .text("image/jpeg")
@@ -55,6 +56,28 @@ import Testing
         #expect(try self.isFound("<not><is-collection/></not>"))
         #expect(try self.isFound(self.compare("eq", "favorite", "yes")))
         #expect(try !self.isFound(self.compare("eq", "owner", "ada")))
+    }
+
+    @Test func `the index gets a few alternatives, one of which every match passes`() throws {
+        func any(_ parts: [String]) -> String { "<or>\(parts.joined())</or>" }
+        let names = (0..<9).map { self.compare("like", "displayname", "%n\($0)%") }
+        let types = ["image/%", "video/%"].map { self.compare("like", "getcontenttype", $0) }
+        let (large, three) = (self.compare("gt", "size", "9"), any(Array(names.prefix(3))))
+        let cases: [(xml: String, alternatives: [String])] = [
+            (any([names[0], self.compare("eq", "displayname", "a.txt")]), ["n0", "a.txt"]),
+            (any(types), ["+image+video"]),
+            ("<and>\(any(types))\(three)</and>", (0..<3).map { "n\($0)+image+video" }),
+            (any([names[0], types[0]]), ["n0", "+image"]),
+            ("<and>\(three)\(three)</and>", ["n0", "n1", "n2"]),
+            (any([names[0], large]), [""]), (any([types[0], large]), [""]),
+            ("<not>\(names[0])</not>", [""]), (any(names), [""]), (any([]), []),
+        ]
+        for (xml, expected) in cases {
+            let alternatives = try self.condition(xml).preselections.map { preselection in
+                (preselection.mediaFamilies ?? []).reduce(preselection.namePart) { "\($0)+\($1)" }
+            }
+            #expect(alternatives == expected, "\(xml)")
+        }
     }
 
     @Test(arguments: ["<and><near/></and>", "<eq><prop/><literal>1</literal></eq>", "<not/>"])
