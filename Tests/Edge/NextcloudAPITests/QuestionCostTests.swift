@@ -45,20 +45,24 @@ import Testing
         }
     }
 
-    @Test(.ci, arguments: [300, 3_000])
-    func `the shares in a large folder are found without reading it`(count: Int) throws {
+    /// With more than 25 shares in the drive, its shares and the children are read in turns.
+    @Test(.ci, arguments: [(300, 1, 1..<250), (3_000, 26, 250..<3_000)])
+    func `the shares in a large folder are found without reading it`(
+        count: Int, otherLinks: Int, rows: Range<Int>
+    ) throws {
         try DAVClient.run(.nextcloud) { dora, _ in
-            try await dora.api.create((1_000..<1_000 + count).map { "\($0)" }, in: "dora/d")
+            try await dora.api.create((1_000..<1_000 + count).map { "\($0).bin" }, in: "dora/d")
             try await dora.create("other")
-            for path in ["d/1000", "d/1299", "other"] {
+            let children = ["d/1000.bin", "d/\(999 + count).bin"]
+            for path in children + Array(repeating: "other", count: otherLinks) {
                 _ = try await dora.api.link(dora.id(of: path))
             }
             let cost = try await Meter(dora.api.testbed).measure {
                 let shares = try await dora.ocs("GET \(sharing)/shares?path=/d&subfiles=true")
                 expectEqual(
-                    shares.list("").map { $0.string("path") }.sorted(), ["/d/1000", "/d/1299"])
+                    shares.list("").map { $0.string("path") }.sorted(), children.map { "/\($0)" })
             }
-            expectTrue((250..<700).contains(cost.rows), "\(cost)")
+            expectTrue(rows.contains(cost.rows), "\(cost)")
         }
     }
 
@@ -132,6 +136,24 @@ import Testing
             }
             // Scanning the index in memory is charged too, as a row for about 70 names.
             expectTrue(rows[1] < rows[0] + 90, "\(rows)")
+        }
+    }
+
+    @Test func `a search finds the newest matches of all alternatives, and each once`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            for name in ["plan.bin", "draft.bin", "plan draft.bin"] {
+                try await dora.api.create([name], in: "dora")
+                try await dora.api.wait(.seconds(1))
+            }
+            // These are newer, and the index passes them, but the condition doesn't.
+            try await dora.api.create((0..<12).map { "no plan \($0).bin" }, in: "dora")
+            let names = ["plan%", "%draft%"].map { MobileApp.compare("like", "d:displayname", $0) }
+            let condition = "<d:or>\(names.joined())</d:or>"
+            for limit in [1, 2, 3, 4] {
+                let found = try await MobileApp.iOS.search(dora, condition, limit: limit)
+                let newest = ["plan draft.bin", "draft.bin", "plan.bin"].prefix(limit)
+                expectEqual(found.map(\.path), Array(newest))
+            }
         }
     }
 

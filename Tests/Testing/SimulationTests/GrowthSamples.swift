@@ -38,6 +38,11 @@ enum GrowthSamples {
                 <getetag/></prop></select><from><scope><href>/files/ada</href></scope></from>
                 <where><like><prop><getcontenttype/></prop><literal>image/%</literal></like>
                 </where></basicsearch></searchrequest>
+            SEARCH /remote.php/dav/||<searchrequest xmlns="DAV:"><basicsearch><select><prop>
+                <getetag/></prop></select><from><scope><href>/files/ada</href></scope></from>
+                <where><or><like><prop><displayname/></prop><literal>busy%</literal></like>
+                <eq><prop><displayname/></prop><literal>memo.txt</literal></eq></or>
+                </where></basicsearch></searchrequest>
             PUT /v1/content/ada/d/sub/one.bin?parents=true||1
             one=Key GET /ada?list-type=2&prefix=d/sub/&delimiter=/|@as: $key $secret
             one=Key GET /ada?list-type=2&prefix=d/|@as: $key $secret
@@ -88,6 +93,8 @@ enum GrowthSamples {
             \(batch("move") { #"\#(id($0)),"path":"/ada/chosen/\#($0.name)""# })
             \(batch("delete", id))
             \(batch("restore", id))
+            restored=id GET /v1/files?path=/ada/chosen/\(files.first?.name ?? "")
+            GET /v1/files/$restored/activity
             202 job=id POST /v1/jobs||{"kind":"move","items":[\(items)],"parent_id":"staff:1"}
             done=file_id GET /v1/jobs/$job
             \(batch("delete-permanently", id))

@@ -15,11 +15,8 @@ import Testing
         "GET /v1/files/$dir/rewind/activity": Self.wholeHistory,
         "POST /v1/files/$dir/rewind": Self.wholeHistory,
         "GET /v1/audit?about=account": "it filters the drive's log, which has no index by kind",
-        "GET /ocs/v2.php/apps/files_sharing/api/v1/shares?path=/d&subfiles=true"
-            + "&shared_with_me=false": "it reads 250 children before it tries the drive's shares",
+        "GET /v1/files/$restored/activity": "the drive's log has no index by item",
         "GET /v1/search?q=a&content=true": "it tests each file's filter, as search.md explains",
-        "SEARCH /remote.php/dav": "the edge tests its condition on pages of 1,000 results",
-        "SEARCH /dav/": "the index can't test an `or`, so the edge tests every item",
         "POST /v1/scanning/rescan": Self.noScanner,
         "POST /v1/scanning/findings/{}/release": Self.noScanner,
     ]
