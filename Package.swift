@@ -221,7 +221,7 @@ let package = Package(
             name: "Gateway",
             dependencies: [
                 "APIDocuments", "CachePolicy", "Catalog", "ClusterClient", "Compression",
-                "Cryptography",
+                "Cryptography", "Delta",
                 "DriveAccess", "Formats", "HTTPSyntax", "HTTPTransport", "IORuntime",
                 "ObjectAccess", "Primitives", "Signing", "Telemetry", "Wire",
             ], path: "Sources/Edge/Gateway"),

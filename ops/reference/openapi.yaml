@@ -2050,13 +2050,29 @@ paths:
         the file shrinks sharply. A version that was written in another way is always kept. The response is 412 if the
         ETag has changed, also by a rename, and 423 if the file is locked. Visitors of an edit link send the same to
         `/s/SECRET/PATH?text&item=ITEM&size=…`.
+
+        To send only what has changed, send a patch in the format of librsync's `rdiff delta`, with `text_size`, `state_size`
+        and `sha256` instead of `size`. It builds the body from the current bytes followed by the current state, with at most
+        1,024 copy commands. It fails with 400 `invalid-patch` if it is malformed or builds something else, and with
+        409 `base-gone` if the base can't be read or awaits its virus scan. Then send the whole body, with the same `save_id`.
       parameters:
         - {name: If-Match, in: header, required: true, schema: {type: string}, description: The ETag from opening or from the last save}
         - name: size
           in: query
-          required: true
           schema: {type: integer, minimum: 0, maximum: 4194304}
-          description: How many bytes of the body are the file's
+          description: How many bytes of the body are the file's. Required, except with a patch
+        - name: text_size
+          in: query
+          schema: {type: integer, minimum: 0, maximum: 4194304}
+          description: How many bytes of a patch's output are the file's
+        - name: state_size
+          in: query
+          schema: {type: integer, minimum: 0, maximum: 4194304}
+          description: How many bytes of a patch's output are the state
+        - name: sha256
+          in: query
+          schema: {type: string, pattern: '^[0-9a-f]{64}$'}
+          description: The hash of a patch's whole output
         - name: save_id
           in: query
           required: true
@@ -2070,6 +2086,7 @@ paths:
         required: true
         description: The file's bytes, followed by at most 4 MiB of state. Without any state, the file has none afterwards
         content:
+          "application/x-rdiff-delta": {schema: {type: string, format: binary}}
           "application/octet-stream": {schema: {type: string, format: binary}}
       responses:
         "200":

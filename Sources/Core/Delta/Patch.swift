@@ -112,6 +112,26 @@ public struct Patch: Equatable, Sendable {
         }
     }
 
+    /// Returns the content that an encoded patch builds from a base in memory.
+    ///
+    /// - Throws: `FormatError` if `Parser` refuses the patch, or anything follows its end.
+    public static func apply(_ patch: [UInt8], to base: [UInt8], outputBytes: Int)
+        throws(FormatError) -> [UInt8]
+    {
+        var parser = Parser(baseBytes: UInt64(base.count), outputBytes: UInt64(outputBytes))
+        var reader = ByteReader(patch)
+        var output: [UInt8] = []
+        output.reserveCapacity(outputBytes)
+        while let command = try parser.next(from: &reader) {
+            switch command {
+            case .copy(let range): output += base[Int(range.lowerBound)..<Int(range.upperBound)]
+            case .literal(let count): output += try reader.readRaw(Int(count))
+            }
+        }
+        try reader.finish()
+        return output
+    }
+
     /// The patch in its shortest encoding.
     public var encoded: [UInt8] {
         var writer = ByteWriter()

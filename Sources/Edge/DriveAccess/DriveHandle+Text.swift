@@ -18,6 +18,14 @@ import Primitives
     package var encoding: ChosenEncoding?
 }
 
+/// The text and state that a save replaces. They are read once, both to apply a patch and to find
+/// the chunks that stay.
+package struct SaveBase: Sendable {
+    fileprivate let edited: EditedFile
+    fileprivate let text: Predecessor
+    fileprivate let state: Predecessor
+}
+
 extension DriveHandle {
     /// A text, and two conversions of three times its size, with their copies.
     private static let memoryPerTextByte = 8
@@ -63,11 +71,41 @@ extension DriveHandle {
         return try await self.query(query).isWider
     }
 
+    /// Reads what a save of these sizes may reuse of a file and its state.
+    package func base(
+        _ edited: EditedFile, textBytes: Int, stateBytes: Int, on loop: any EventLoop
+    ) async throws -> SaveBase {
+        let (bucket, bodies) = (try await self.open(), self.access.objects.bodies)
+        let text = await bodies.predecessor(
+            edited.file.object, ofBodyWith: textBytes, in: bucket, on: loop)
+        let state = await bodies.predecessor(
+            edited.state, ofBodyWith: stateBytes, in: bucket, on: loop)
+        return SaveBase(edited: edited, text: text, state: state)
+    }
+
+    /// Returns a file's bytes followed by its state, or `nil` if a patch can't build on them.
+    package func bytes(of base: SaveBase, on loop: any EventLoop) async throws -> [UInt8]? {
+        let file = base.edited.file
+        // Whether a patch has the declared hash would tell its sender what is withheld.
+        guard let text = file.object, text.blockingVerdict == nil,
+            text.head.size <= SaveText.maxBytes
+        else { return nil }
+        func read(_ object: FoundObject?, _ known: Predecessor) async throws -> [UInt8] {
+            guard let object else { return [] }
+            if let bytes = known.bytes { return bytes }
+            return try await self.read(object, of: file.item, on: loop)
+                .collect(0..<object.head.size)
+        }
+        do {
+            return try await read(text, base.text) + read(base.edited.state, base.state)
+        } catch AccessError.unreadable { return nil }
+    }
+
     /// Stores a file's bytes and its editing state, which may be empty, with one command.
     ///
     /// - Parameter previous: The file and state whose unchanged chunks are reused.
     package func save(
-        _ bytes: [UInt8], state: [UInt8], _ save: TextSave, over previous: EditedFile? = nil,
+        _ bytes: [UInt8], state: [UInt8], _ save: TextSave, over previous: SaveBase? = nil,
         on loop: any EventLoop
     ) async throws -> LocatedItem {
         let (bucket, bodies) = (try await self.open(), self.access.objects.bodies)
@@ -81,7 +119,7 @@ extension DriveHandle {
             stateRows = [try await self.writeInline(state, in: bucket, on: loop).row]
         }
         let (body, row) = try await self.writeText(
-            bytes, revising: previous?.file.object, in: bucket, on: loop)
+            bytes, revising: previous?.text, in: bucket, on: loop)
         // `submit` tests only the text's chunks, and the state's are older.
         let stateContent = try await bodies.secured(stateRows, in: bucket, on: loop).first?
             .content(in: bucket)
@@ -110,7 +148,7 @@ extension DriveHandle {
 
     /// Stores even a short text as a chunk, which a download can still read after the next save.
     private func writeText(
-        _ bytes: [UInt8], revising previous: FoundObject?, in bucket: OpenBucket,
+        _ bytes: [UInt8], revising previous: Predecessor?, in bucket: OpenBucket,
         on loop: any EventLoop
     ) async throws -> (body: WrittenBody, row: BodyRow) {
         let bodies = self.access.objects.bodies

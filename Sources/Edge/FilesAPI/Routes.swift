@@ -118,8 +118,8 @@ extension FilesRoute {
             ContentOperations.getEncoding),
         .init(API.openText, ContentOperations.openText),
         .init(
-            API.saveText, query: "size save_id keep encoding", conditional: true, readsBody: true,
-            compressed: true, ContentOperations.saveText),
+            API.saveText, query: "size text_size state_size sha256 save_id keep encoding",
+            conditional: true, readsBody: true, compressed: true, ContentOperations.saveText),
         .init(API.getReplacedSave, VersionOperations.findReplaced),
         .init(
             API.getSums, query: "version_id offset length piece_size", lookup: .content,

@@ -96,7 +96,7 @@ extension DriveRequest {
         return true
     }
 
-    /// Saves the request's body: a file's bytes, followed by its state.
+    /// Saves a file's bytes and its state, which the request has whole or as a patch.
     ///
     /// - Parameter parameter: Returns a parameter of the request's query.
     package func saveText(
@@ -125,25 +125,34 @@ extension DriveRequest {
             }
             save.encoding = ChosenEncoding(encoding.name)
         }
-        let limit = SaveText.maxBytes
-        guard self.exchange.head.contentLength ?? 0 <= UInt64(2 * limit) else {
-            throw Refusal.tooLargeToEdit
+        let body = try await SaveBody(of: self.exchange, parameter: parameter)
+        let (drive, loop) = (try self.drive(name), self.exchange.loop)
+        if edited.saveIDs.contains(save.id) {
+            // A repeated save needs only its receipt, and the base of its patch is gone. No file
+            // has change 0, so nothing is written if the receipt has just expired.
+            let repeated = TextSave(
+                path: save.path, base: VersionID(rawValue: 0), id: save.id, keepsVersion: false)
+            let saved = try await drive.save([], state: [], repeated, on: loop)
+            return SavedTextDocument(etag: "\"\(saved.item.etag)\"")
         }
-        let body = try await self.exchange.collectBody(limitBytes: 2 * limit)
-        guard let size = parameter("size").flatMap({ Int($0) }), (0...body.count).contains(size)
-        else { throw Refusal.invalid("size", "size must say how much of the body is the file") }
-        guard size <= limit, body.count - size <= limit else { throw Refusal.tooLargeToEdit }
-        // An editor that has lost a race costs no command. A repeated save gets its receipt.
-        if edited.file.object != nil, item.change != save.base, !edited.saveIDs.contains(save.id) {
-            throw DriveRefusal.changed
-        }
-        // The previous text, and then its state, is read to find what is unchanged.
-        let previous = max(edited.file.object?.head.size ?? 0, edited.state?.head.size ?? 0)
+        guard let object = edited.file.object else { throw DriveRefusal.wrongKind }
+        // An editor that has lost a race costs no command.
+        guard item.change == save.base else { throw DriveRefusal.changed }
+        let oldBytes =
+            min(Int(clamping: object.head.size), SaveText.maxBytes)
+            + Int(edited.state?.head.size ?? 0)
+        let newBytes = body.textBytes + body.stateBytes
+        // A patch needs a second copy of both: the base in one piece, and its output.
         try await self.exchange.memory.reserve(
-            forDocumentOf: body.count + min(Int(clamping: previous), limit), growth: 0)
-        let saved = try await self.drive(name).save(
-            Array(body[..<size]), state: Array(body[size...]), save, over: edited,
-            on: self.exchange.loop)
+            forDocumentOf: (body.isPatch ? 2 : 1) * (oldBytes + newBytes), growth: 0)
+        // The bandwidth limit bounds the work that a short patch can cause.
+        if body.isPatch { await self.exchange.moved(max(oldBytes, newBytes)) }
+        let base = try await drive.base(
+            edited, textBytes: body.textBytes, stateBytes: body.stateBytes, on: loop)
+        let (text, state) = try await body.contents(self.drives.environment) {
+            try await drive.bytes(of: base, on: loop)
+        }
+        let saved = try await drive.save(text, state: state, save, over: base, on: loop)
         return SavedTextDocument(etag: "\"\(saved.item.etag)\"")
     }
 
@@ -168,10 +177,4 @@ extension DriveRequest {
         try edited.file.scan?.requireUninfected()
         return edited
     }
-}
-
-extension Refusal {
-    fileprivate static let tooLargeToEdit = Refusal(
-        .bodyTooLarge, status: .contentTooLarge,
-        "A file that is edited, and its editing state, may each have at most 4 MiB")
 }

@@ -30,7 +30,7 @@ struct ShareLinkRequest {
     static let knownParameters =
         Self.actionParameters
         + ReuseKey.names("size", "page", "after", "ticket", "upload", "chunk", "encoding")
-        + ReuseKey.names("text", "item", "save_id", "keep")
+        + ReuseKey.names("text", "item", "save_id", "keep", "text_size", "state_size", "sha256")
     private static let pageVariant = Array("page".utf8)
 
     let secret: String

@@ -35,6 +35,15 @@ import Testing
             ])
     }
 
+    @Test func `a patch builds its output from a base in memory, and nothing may follow it`() throws
+    {
+        let patch = Patch([.copy(2..<4), .literal([9]), .copy(0..<1)]).encoded
+        #expect(try Patch.apply(patch, to: [1, 2, 3, 4], outputBytes: 4) == [3, 4, 9, 1])
+        #expect(throws: FormatError.self) {
+            try Patch.apply(patch + [0], to: [1, 2, 3, 4], outputBytes: 4)
+        }
+    }
+
     @Test func `copies beyond the limit are sent as literals, and refused otherwise`() throws {
         let count = Patch.maxCopies + 5
         var copies = CopyList()

@@ -65,7 +65,7 @@ enum ContentRoutes {
         "dav": "OPTIONS HEAD PROPFIND PROPPATCH DELETE MKCOL LOCK UNLOCK REPORT SEARCH",
         "nextcloud": "avatar search trashbin",
         // These only qualify another parameter.
-        "link": "size after ticket upload item encoding save_id keep",
+        "link": "size after ticket upload item encoding save_id keep text_size state_size sha256",
     ])
 
     /// Routes whose transfer is tested in another way.

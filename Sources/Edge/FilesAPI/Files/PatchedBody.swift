@@ -78,7 +78,5 @@ final class PatchedBody: BodySource {
         self.input = self.input.dropFirst(reader.offset)
     }
 
-    private static func invalid(_ error: FormatError) -> Refusal {
-        Refusal(.badRequest, code: "invalid-patch", "The patch is invalid: \(error)")
-    }
+    private static func invalid(_ error: FormatError) -> Refusal { .invalidPatch("\(error)") }
 }

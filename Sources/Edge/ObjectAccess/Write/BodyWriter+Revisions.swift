@@ -5,6 +5,17 @@ import IORuntime
 import Placement
 import Primitives
 
+/// The version that an edited body replaces, with the plaintext of its chunks.
+package struct Predecessor: Sendable {
+    /// Either all of the version's chunks, or none.
+    fileprivate var chunks: [(reference: ChunkReference, plain: [UInt8])] = []
+
+    /// The version's content, or `nil` if it wasn't read.
+    package var bytes: [UInt8]? {
+        self.chunks.isEmpty ? nil : self.chunks.reduce(into: []) { $0 += $1.plain }
+    }
+}
+
 extension BodyWriter {
     private static let maxConcurrentReads = 16
 
@@ -12,16 +23,12 @@ extension BodyWriter {
     /// that it still contains. Only the others count towards the sender's upload volume.
     ///
     /// If the command's outcome names a marked chunk, write the body again without a predecessor.
-    ///
-    /// - Parameter previous: The predecessor, which is held in memory meanwhile. Nothing of it
-    ///   reaches the sender, so its verdict doesn't matter.
     package func write(
-        _ bytes: [UInt8], revising previous: FoundObject?, in bucket: OpenBucket,
+        _ bytes: [UInt8], revising previous: Predecessor?, in bucket: OpenBucket,
         on loop: any EventLoop, deadline: Instant
     ) async throws -> (body: WrittenBody, row: BodyRow) {
         invariant(bytes.count <= CatalogLimits.blockBytes, "a revision has one block digest")
-        let mayReuse = bytes.count >= 2 * RevisionPiece.minBytes
-        let old = await self.readChunks(of: mayReuse ? previous : nil, in: bucket, on: loop)
+        let old = previous?.chunks ?? []
         let declared = DeclaredBody(sizeBytes: UInt64(bytes.count), wantsMD5: false)
         let (pieces, digests) = await self.environment.blocking(.compute) {
             () -> ([RevisionPiece], BodyDigests) in
@@ -52,14 +59,19 @@ extension BodyWriter {
         return (self.written(.row(row), finished, [], deadline: deadline), row)
     }
 
-    /// Returns all chunks of a version with their plaintext, or none unless all are read promptly.
-    private func readChunks(
-        of version: FoundObject?, in bucket: OpenBucket, on loop: any EventLoop
-    ) async -> [(reference: ChunkReference, plain: [UInt8])] {
-        guard let version, version.head.size <= CatalogLimits.blockBytes,
+    /// Reads the chunks of a version that an edit replaces, whatever its verdict.
+    ///
+    /// - Parameter newBytes: The size of the edited body.
+    /// - Returns: No chunks if none could be reused, or unless all are read promptly.
+    package func predecessor(
+        _ version: FoundObject?, ofBodyWith newBytes: Int, in bucket: OpenBucket,
+        on loop: any EventLoop
+    ) async -> Predecessor {
+        guard newBytes >= 2 * RevisionPiece.minBytes, let version,
+            version.head.size <= CatalogLimits.blockBytes,
             version.head.sealedFor == bucket.bucket.version,
             case .chunks(let references)? = version.ignoringVerdict.manifest
-        else { return [] }
+        else { return Predecessor() }
         let deadline = loop.now + self.cluster.settings.attemptTimeout
         let results = await references.concurrentResults(limit: Self.maxConcurrentReads) {
             (chunk) async throws -> [UInt8] in
@@ -67,9 +79,9 @@ extension BodyWriter {
         }
         var chunks: [(reference: ChunkReference, plain: [UInt8])] = []
         for (reference, result) in zip(references, results) {
-            guard case .success(let plain) = result else { return [] }
+            guard case .success(let plain) = result else { return Predecessor() }
             chunks.append((reference, plain))
         }
-        return chunks
+        return Predecessor(chunks: chunks)
     }
 }

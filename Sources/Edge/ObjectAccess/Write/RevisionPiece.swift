@@ -3,7 +3,7 @@ import Primitives
 
 /// A stretch of an edited body that becomes one chunk, or that a chunk of its predecessor has.
 ///
-/// An editor sends a whole text every two seconds, although only a few bytes differ. To store only
+/// An editor saves a whole text every two seconds, although only a few bytes differ. To store only
 /// those, the body is laid over the previous one's chunks. Each is looked for near its old place,
 /// since typing shifts what follows. What lies between the ones that are found is stored anew, in
 /// at least two pieces. So the chunk in which somebody types halves with every save.
