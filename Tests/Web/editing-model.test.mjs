@@ -71,6 +71,7 @@ async function runHistory(seed) {
     const lost = (characters, text) => characters.filter(character => !deleted.has(character) && !text.includes(character));
     assert.deepEqual(lost(typed, world.text + copies.join("")), []);
     assert.deepEqual(lost(outside, world.text), []);
+    if (world.hasSpaceForStates) assert.equal(world.counts.wrongBases, 0);
     if (!hasOutsideWrites && world.hasSpaceForStates) {
         assert.deepEqual(copies, []);
         assert.deepEqual(typed.filter(character => deleted.has(character) && world.text.includes(character)), []);

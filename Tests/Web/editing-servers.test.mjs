@@ -33,7 +33,7 @@ test("an editor makes no request once another user has signed in", async () => {
     const urls = serveText(() => new Response(JSON.stringify(opened)));
     const server = new AppServer({id: "1"});
     localStorage.setItem(userKey, "ben");
-    for (const name of ["read", "save", "create"]) await assert.rejects(server[name]({}), {status: 401});
+    for (const name of ["read", "save", "create"]) await assert.rejects(server[name]({bytes: [], state: []}), {status: 401});
     assert.deepEqual([server.connect(), urls], [null, []]);
 });
 

@@ -27,7 +27,7 @@ export class World {
     state = new Uint8Array();
     saveIDs = [];
     copies = new Map();
-    counts = {version: 1, etag: 1, member: 0, reads: 0, saves: 0, keeps: 0};
+    counts = {version: 1, etag: 1, member: 0, reads: 0, saves: 0, keeps: 0, wrongBases: 0};
     sockets = [];
     /** Every frame and state that has reached the server. */
     traffic = [];
@@ -99,10 +99,12 @@ export class World {
             isScanned: this.scanMilliseconds !== null};
     }
 
-    save({etag, id, bytes, state, keeps, encoding}) {
+    save({etag, id, bytes, state, previous, keeps, encoding}) {
         this.counts.saves += 1;
         this.#requireUninfected();
         if (etag !== `"${this.counts.etag}"`) throw problem(412);
+        // The server would refuse a patch, and get the save again whole.
+        if (!Buffer.concat(previous).equals(Buffer.concat([this.bytes, this.state]))) this.counts.wrongBases += 1;
         if (Buffer.compare(bytes, this.bytes) !== 0) this.counts.version += 1;
         if (encoding && encoding !== this.encoding.name) this.encoding = {name: encoding, source: "chosen"};
         this.counts.keeps += keeps;

@@ -1,7 +1,7 @@
 // Types in a real editing session for a minute of virtual time, and then sends its saves to a real server.
 //
 // Usage: node typist.mjs URL TOKEN WORDS, where URL is a file's /v1/files/ID/text. The cursor jumps after so many words.
-// Prints the number of saves, their median duration, and the characters that the tab wrote to its storage.
+// Prints the number of saves, their median duration, the bytes of their bodies, and the characters that the tab wrote to its storage.
 
 import assert from "node:assert/strict";
 import {Buffer} from "node:buffer";
@@ -9,7 +9,7 @@ import process from "node:process";
 
 import {Tab, World} from "./editing-world.mjs";
 
-import {requestOf} from "../../Sources/Web/app/editing/browser.js";
+import {sendSave} from "../../Sources/Web/app/editing/browser.js";
 
 const [url, token, words] = process.argv.slice(2);
 const send = async (query, options = {headers: {}}) => {
@@ -25,8 +25,7 @@ world.save = request => {
     saves.push(request);
     return save(request);
 };
-// A link's visitor saves every two seconds however long the text is, which is the most that the server has to bear.
-const tab = new Tab(world, "");
+const tab = new Tab(world, "ada");
 let draftLength = 0;
 tab.storage.setItem = (key, value) => {
     draftLength += value.length;
@@ -41,13 +40,17 @@ for (let [key, place] = [0, 0]; key < 300; key += 1) {
 await world.run(3_000);
 
 const durations = [];
+let sentBytes = 0;
 for (const request of saves) {
-    const [{query, options}, start] = [requestOf({...request, etag}), performance.now()];
-    ({etag} = await send(`?${query}`, options));
+    const start = performance.now();
+    etag = await sendSave({...request, etag}, (query, options) => {
+        sentBytes += options.body.length;
+        return send(`?${query}`, options);
+    });
     durations.push(performance.now() - start);
 }
 const stored = await send("");
 assert.ok(Buffer.from(stored.content, "base64").toString() === tab.shown);
 assert.ok(Buffer.from(stored.state, "base64").equals(world.state));
 const milliseconds = Math.round(durations.sort((a, b) => a - b)[durations.length >> 1]);
-process.stdout.write(JSON.stringify({saves: saves.length, milliseconds, draftLength}));
+process.stdout.write(JSON.stringify({saves: saves.length, milliseconds, sentBytes, draftLength}));

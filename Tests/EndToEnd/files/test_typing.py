@@ -38,4 +38,5 @@ def test_typing_stores_a_tenth_of_the_saves_and_drafts_at_most(tmp_path, words_p
         typed = type_for_a_minute(user, file, words_per_place)
         # A whole save is the text and its state, and a whole draft is both too.
         assert stored_bytes(cluster) - whole < typed["saves"] * 2 * whole / 10
+        assert typed["sentBytes"] < typed["saves"] * 2_000
         assert typed["draftLength"] < 3_000_000

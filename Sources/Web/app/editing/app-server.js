@@ -6,7 +6,7 @@ import {edgeURL} from "../api/edges.js";
 import {create} from "../api/text-file.js";
 import {ownDrivePath} from "../core/locations.js";
 import {userKey} from "../core/storage.js";
-import {openSession, requestMilliseconds, requestOf, socketAt, versionOf} from "./browser.js";
+import {openSession, requestMilliseconds, sendSave, socketAt, versionOf} from "./browser.js";
 
 /** @param {Item} file */
 export async function editFile(file) {
@@ -50,13 +50,13 @@ export class AppServer {
     }
 
     /** @param {Editing.Save} save */
-    async save(save) {
-        this.#requireUser();
-        const {query, options} = requestOf(save);
-        // The save's ID makes it safe to repeat at another edge.
-        const {etag} = await readContent(`/v1/files/${this.id}/text?${query}`, response => response.json(),
-            {...options, signal: AbortSignal.timeout(requestMilliseconds)});
-        return etag;
+    save(save) {
+        return sendSave(save, (query, options) => {
+            this.#requireUser();
+            // The save's ID makes it safe to repeat at another edge.
+            return readContent(`/v1/files/${this.id}/text?${query}`, response => response.json(),
+                {...options, signal: AbortSignal.timeout(requestMilliseconds)});
+        });
     }
 
     /**

@@ -1,6 +1,6 @@
 // Editing as the visitor of an edit link.
 
-import {openSession, requestMilliseconds, requestOf, socketAt, versionOf} from "./browser.js";
+import {openSession, requestMilliseconds, sendSave, socketAt, versionOf} from "./browser.js";
 
 /**
  * @param {string} url the file's page, `/s/SECRET/PATH`
@@ -41,10 +41,7 @@ export function linkServer(url, name) {
             item ||= reply.item ?? "";
             return versionOf(reply);
         },
-        async save(save) {
-            const {query, options} = requestOf(save);
-            return (await request(`text&${query}`, options)).etag;
-        },
+        save: save => sendSave(save, (query, options) => request(`text&${query}`, options)),
         // A link may be to this file alone, so the editor offers a download instead.
         create: () => Promise.reject(Object.assign(new Error("Visitors can’t save a copy"), {isTransient: false})),
         connect: () => socketAt(urlOf("relay")),

@@ -58,10 +58,6 @@ export class Peers {
         return Math.max(0, this.#channel.members.findIndex(({id}) => id === this.#channel.you));
     }
 
-    get hasVisitor() {
-        return this.#channel.members.some(({user}) => !user);
-    }
-
     /** @returns {Editing.Peer[]} */
     get list() {
         const {members, you} = this.#channel;

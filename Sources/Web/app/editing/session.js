@@ -1,7 +1,6 @@
 // Edits one file together with others, so that no typed character is lost or doubled. types.d.ts has the interface,
 // and ops/design/editing.md the protocol. carry-over.js explains epochs, and the rules that this file follows.
 
-import {concatenate} from "../core/bytes.js";
 import {convertToUTF8, encodeDocument} from "../files/text-document.js";
 import {maxTextBytes} from "../files/text-encoding.js";
 import {changesToCarry, createCopy, epochDigits} from "./carry-over.js";
@@ -11,20 +10,18 @@ import {Peers, epochBytes} from "./peers.js";
 import {ScanWait, readScanned} from "./scan-wait.js";
 import {SharedText, documentOf, textOf} from "./shared-text.js";
 import {Timers} from "./timers.js";
-import {nameToRemember, parseVersion} from "./version.js";
+import {nameToRemember, parseVersion, stateOf} from "./version.js";
 
 /**
  * @typedef {import("../files/text-document.js").TextDocument} TextDocument
  * @typedef {{Y: any, server: Editing.Server, storage: Storage, clock: Editing.Clock}} Environment
- * @typedef {{etag: string, content: TextDocument, lastSave: string | null, time: number}} Base a version of the file
+ * @typedef {{etag: string, content: TextDocument, state: Uint8Array, lastSave: string | null, time: number}} Base a version of the file
  */
 
 /** The member that joined first saves this long after a change. Each other one gives those before it time to. */
 const [saveMilliseconds, takeoverMilliseconds, maxTakeoverRank] = [2_000, 3_000, 5];
 /** A scan triples the commands of a save, and others may be unable to read the file until it ends. So saves are rarer. */
 const scannedSaveMilliseconds = 4_000;
-/** A save sends the whole text and state. So the next one waits a second for each 100 KB of the file. */
-const savedBytesPerMillisecond = 100;
 const [readMilliseconds, draftMilliseconds, snapshotMilliseconds] = [200, 300, 30_000];
 const [minRetryMilliseconds, maxRetryMilliseconds] = [500, 15_000];
 const maxStateBytes = 4 << 20;
@@ -46,8 +43,6 @@ export class EditingSession extends EventTarget {
     #base;
     /** @type {{id: string, doc: any, content: TextDocument} | null} The save whose response never came. */
     #attempt = null;
-    /** When we last learned of a new save, whoever made it. */
-    #savedAt = -Infinity;
     /** The first digits of the epochs in which peers may still save the changes that we have carried over. */
     #leftEpochs = new Set();
     /** @type {{key: string, text: string, etag?: string}[]} Texts that have yet to become conflict copies. */
@@ -280,7 +275,6 @@ export class EditingSession extends EventTarget {
         if (base.etag !== this.#base.etag) {
             // The wait for those before us begins again, since one of them is evidently saving.
             this.#timers.cancel("save");
-            this.#savedAt = this.#clock.now();
             this.#leftEpochs.clear();
         }
         this.#base = base;
@@ -333,17 +327,18 @@ export class EditingSession extends EventTarget {
         const id = shared.epoch.slice(0, epochDigits) + this.#randomDigits(16 - epochDigits);
         // A state that is too large is left out. That ends the epoch, and the next one has no deleted items.
         const hasState = epochBytes + state.length <= maxStateBytes;
+        const stored = hasState ? stateOf(shared.epoch, state) : new Uint8Array();
         const attempt = this.#attempt = {id, doc: documentOf(this.#Y, state), content};
         try {
             const etag = await this.#server.save({
                 etag: base.etag, id, bytes, keeps: this.#is.firstSave || converts, encoding: nameToRemember(content),
-                state: concatenate(hasState ? [new TextEncoder().encode(shared.epoch), state] : []),
+                state: stored, previous: [base.content.bytes, base.state],
             });
             // This comes before any other request, since peers take over if they don't hear of a save in time.
             this.#peers?.sendSaved({id, etag, previous: hasState && !converts ? base.etag : null}, update);
             await this.#server.updateFile?.();
             [this.#attempt, this.#is.hearsay, this.#scanWait.count] = [null, false, 0];
-            this.#markSaved(attempt.doc, {etag, content, lastSave: id, time: this.#clock.now()});
+            this.#markSaved(attempt.doc, {etag, content, state: stored, lastSave: id, time: this.#clock.now()});
             this.#is.stale ||= !hasState;
             this.#emit("file");
             return true;
@@ -365,7 +360,9 @@ export class EditingSession extends EventTarget {
         if (!bytes) return void (this.#is.stale = true);
         this.#is.hearsay = true;
         const content = {...this.content, bytes, text: textOf(doc)};
-        this.#markSaved(doc, {etag: save.etag, content, lastSave: String(save.id), time: this.#clock.now()});
+        // Equal documents encode alike. If the peer has stored something else, our next patch is refused.
+        const state = stateOf(this.#shared.epoch, this.#Y.encodeStateAsUpdate(doc));
+        this.#markSaved(doc, {etag: save.etag, content, state, lastSave: String(save.id), time: this.#clock.now()});
         this.#problem = null;
     }
 
@@ -448,7 +445,7 @@ export class EditingSession extends EventTarget {
             this.#timers.start("read", this.#scanWait.delay ?? readMilliseconds, () => this.#takeTurn({}));
         } else if (isDirty || this.#problem) {
             const rank = Math.min(this.#peers?.rank ?? 0, maxTakeoverRank);
-            const delay = Math.max(this.#is.scanned ? scannedSaveMilliseconds : saveMilliseconds, this.#pause);
+            const delay = this.#is.scanned ? scannedSaveMilliseconds : saveMilliseconds;
             this.#timers.start("save", delay + rank * takeoverMilliseconds, () => this.#takeTurn({saves: true, takesOver: rank > 0}));
         } else {
             this.#timers.cancel("save");
@@ -458,14 +455,6 @@ export class EditingSession extends EventTarget {
         if (status === this.#lastStatus) return;
         this.#lastStatus = status;
         this.#emit("status");
-    }
-
-    /** What is left of the pause after a long text's save. Changes that no lasting draft has don't wait for it. */
-    get #pause() {
-        // A visitor's draft ends with their tab.
-        if (!this.#is.kept || this.#server.user === "" || this.#peers?.hasVisitor) return 0;
-        // The clock may have been set back.
-        return this.content.bytes.length / savedBytesPerMillisecond - Math.max(0, this.#clock.now() - this.#savedAt);
     }
 
     #backoff(failures) {

@@ -32,7 +32,11 @@ declare namespace Editing {
         etag: string, id: string, bytes: Uint8Array, encoding: import("../files/text-encoding.js").Encoding | null,
         state: Uint8Array, saveIDs: string[], isScanned?: boolean,
     };
-    type Save = {etag: string, id: string, bytes: Uint8Array, state: Uint8Array, keeps: boolean, encoding: string | null};
+    /** `previous` are the bytes and the state that the file has with `etag`, as far as the session knows. */
+    type Save = {
+        etag: string, id: string, bytes: Uint8Array, state: Uint8Array, previous: Uint8Array[], keeps: boolean,
+        encoding: string | null,
+    };
     /** A copy that the user didn't ask for has `base`, the ETag that its text comes from. `isPrivate`: in their own drive. */
     type CopyOptions = {base?: string, isPrivate?: boolean};
 

@@ -1,5 +1,6 @@
 // Turns a version of the file into a Yjs document, and names what is saved.
 
+import {concatenate} from "../core/bytes.js";
 import {parseDocument} from "../files/text-document.js";
 import {maxTextBytes, utf8} from "../files/text-encoding.js";
 import {epochBytes} from "./peers.js";
@@ -17,7 +18,12 @@ export function parseVersion(Y, /** @type {Editing.Version} */ {etag, id, bytes,
         epoch = hash(`${id} ${lastSave ?? ""} ${encoding.name} ${content.text.length}`);
         doc = documentOf(Y, seed(Y, content.text));
     }
-    return {epoch, doc, base: {etag, content, lastSave, time}};
+    return {epoch, doc, base: {etag, content, state, lastSave, time}};
+}
+
+/** Returns the state to store for a document that is encoded as one update. @param {string} epoch @param {Uint8Array} update */
+export function stateOf(epoch, update) {
+    return concatenate([new TextEncoder().encode(epoch), update]);
 }
 
 /**
