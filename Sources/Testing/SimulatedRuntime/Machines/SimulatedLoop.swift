@@ -28,6 +28,8 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
         invariant(self.simulator.runningLoop === self, "isolated code runs on its own loop")
     }
 
+    package func isIsolatingCurrentContext() -> Bool? { self.simulator.runningLoop === self }
+
     package var now: Instant {
         self.simulator.confine()
         return self.environment?.now ?? self.simulator.now
