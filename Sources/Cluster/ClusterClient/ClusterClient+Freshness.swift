@@ -53,33 +53,38 @@ extension ClusterClient {
     /// Answers a possibly stale query from the local replica's memory. Returns `nil` if there is no
     /// replica or it would need the disk. No `Basis` records it, so the caller must confirm the
     /// answer, and note it.
-    package func queryLocalReplica(_ query: AnyQuery, in group: GroupID) -> LocalAnswer? {
+    package func queryLocalReplica(_ query: AnyQuery, in group: GroupID) -> QueryAnswer? {
         self.state.withLock { $0.localReplicas }?.answerFromMemory(query, in: group)
     }
 
-    private static let localDiskTimeout: Duration = .milliseconds(50)
+    /// How long a lookup on the local disk may take. A scan has the time of an attempt.
+    private static let localLookupTimeout: Duration = .milliseconds(50)
     /// How long the local disk is still bypassed after an overdue read has ended.
     private static let localDiskBackoff: Duration = .seconds(1)
+
+    /// This node's replicas, unless their disk is being bypassed.
+    var responsiveReplicas: (any LocalReplicas)? {
+        self.state.withLock { $0.overdueLocalReads == 0 ? $0.localReplicas : nil }
+    }
 
     /// Answers a possibly stale query from the local replica's disk, in the current tenant's turn.
     ///
     /// - Parameter loop: The caller's loop.
     /// - Returns: `nil` if there is no replica, or its disk is slow or fails.
     package func queryLocalDisk(
-        _ query: AnyQuery, in group: GroupID, on loop: any EventLoop
-    ) async -> LocalAnswer? {
-        let replicas = self.state.withLock { $0.overdueLocalReads == 0 ? $0.localReplicas : nil }
-        guard let replicas else { return nil }
+        _ query: AnyQuery, in group: GroupID, on loop: any EventLoop, by deadline: Instant
+    ) async -> QueryAnswer? {
+        guard let replicas = self.responsiveReplicas else { return nil }
+        let isLookup = query.rules.mayAnswerFromMemory
+        let end = loop.now + (isLookup ? Self.localLookupTimeout : self.settings.attemptTimeout)
         // A read of a hung disk can't be interrupted, so it needs a task that can be left behind.
-        let result = OneShot<LocalAnswer?>()
+        let result = OneShot<QueryAnswer?>()
         let read = loop.spawn(for: TenantContext.current.detached, isShared: true) {
             result.send(await replicas.answerFromDisk(query, in: group, on: loop))
         }
-        if let answer = await result.receive(on: loop, by: loop.now + Self.localDiskTimeout) {
-            return answer
-        }
+        if let answer = await result.receive(on: loop, by: min(end, deadline)) { return answer }
         read.cancel()
-        if Task.isCancelled { return nil }
+        if Task.isCancelled || deadline < end { return nil }
         self.state.withLock { $0.overdueLocalReads += 1 }
         loop.spawn {
             await read.finished()
@@ -104,11 +109,13 @@ extension ClusterClient {
         self.state.withLock { $0.localReplicas = replicas }
     }
 
-    /// Runs a linearizable query, and also returns a lower bound of the leader's applied index.
+    /// Runs a linearizable query at the leader, with a lower bound of its applied index.
     package func queryLeader(
         _ query: AnyQuery, in group: GroupID, deadline: Instant
     ) async throws(ClusterError) -> (answer: CatalogAnswer, applied: LogIndex) {
-        try await self.answer(to: query, in: group, freshness: .linearizable, deadline: deadline)
+        let request = QueryRequest(group: group, freshness: .linearizable, query: query)
+        let found = try await self.answer(request, deadline: deadline)
+        return (found.answer, found.applied)
     }
 
     /// Returns the replicas that can be followed, in order of preference: the local one, then the
@@ -126,52 +133,4 @@ extension ClusterClient {
             order.filter { !state.routes.isSuspect($0) } + order.filter(state.routes.isSuspect)
         }
     }
-}
-
-/// A local replica's answer, with a lower bound of the applied index at which it was read.
-package typealias LocalAnswer = (answer: CatalogAnswer, applied: LogIndex)
-
-/// Direct access to the replicas in this process.
-///
-/// A call to this node would be encoded, passed to Raft's loop and decoded, as would its answer.
-/// This is an edge's only shortcut to the local meta role. It reveals nothing that a call wouldn't.
-package protocol LocalReplicas: Sendable {
-    /// How often a replica has been fenced. Its earlier answers may have been wrong.
-    var fenceCount: UInt64 { get }
-
-    /// Answers one of this node's own queries on the caller's loop, exactly as for another node.
-    ///
-    /// - Throws: `CallError` if the state can't be read, or there is no answer by the deadline.
-    func answer(
-        _ request: QueryRequest, by deadline: Instant
-    ) async throws(CallError) -> LeaderResponse<QueryAnswer>
-
-    /// Does the same for a read index.
-    func answer(
-        _ request: ReadIndexRequest, by deadline: Instant
-    ) async throws(CallError) -> LeaderResponse<LogIndex>
-
-    /// Does the same for commands.
-    func answer(
-        _ request: ProposeRequest, by deadline: Instant
-    ) async throws(CallError) -> ProposeResponse
-
-    /// Answers a long poll for invalidations, and waits on the caller's loop.
-    func answer(_ request: FollowRequest, on loop: any EventLoop) async -> FollowResponse
-
-    /// Returns a group's commit index if this node is its only voter. Never blocks.
-    func soleVoterReadIndex(of group: GroupID) -> LogIndex?
-
-    /// Answers from memory. Never blocks.
-    func answerFromMemory(_ query: AnyQuery, in group: GroupID) -> LocalAnswer?
-
-    /// Answers in the blocking pool, or returns `nil` if that fails. It hangs if the disk does.
-    ///
-    /// - Parameter loop: The caller's loop.
-    func answerFromDisk(
-        _ query: AnyQuery, in group: GroupID, on loop: any EventLoop
-    ) async -> LocalAnswer?
-
-    /// Returns a group that has been applying the same entries for several seconds, if any.
-    func stalledGroup() async -> GroupID?
 }

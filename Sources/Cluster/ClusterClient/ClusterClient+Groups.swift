@@ -262,29 +262,32 @@ extension ClusterClient {
         }
     }
 
-    /// Sends a type-erased query to a given group.
+    /// Runs a type-erased query in a given group, on this node's replica if possible.
     package func query(
         _ query: AnyQuery, in group: GroupID, freshness: Freshness, deadline: Instant
     ) async throws(ClusterError) -> CatalogAnswer {
-        try await self.answer(to: query, in: group, freshness: freshness, deadline: deadline)
-            .answer
+        let request = QueryRequest(group: group, freshness: freshness, query: query)
+        return try await self.answer(request, deadline: deadline) {
+            await self.followerReads.answer(request, through: self, by: deadline)
+        }.answer
     }
 
-    /// Sends a query to a group, and also returns the applied index of the answering state.
+    /// Sends a query to its group's leader, unless `askFollower` returns the answer.
     func answer(
-        to query: AnyQuery, in group: GroupID, freshness: Freshness, deadline: Instant
-    ) async throws(ClusterError) -> (answer: CatalogAnswer, applied: LogIndex) {
+        _ request: QueryRequest, deadline: Instant,
+        askFollower: () async -> QueryAnswer? = { nil }
+    ) async throws(ClusterError) -> QueryAnswer {
+        let (query, freshness) = (request.query, request.freshness)
         self.counters.queries.add()
         // A failure says nothing that will stay true, and a replica's own state may lag.
         var invalidations: [Invalidation]?
         defer { Basis.current?.note(invalidations, from: query.slot) }
         let found = try await self.callLeader(
-            of: group, QueryRequest(group: group, freshness: freshness, query: query),
-            as: CallClass(query), deadline: deadline, ignoringBreaker: freshness == .local,
-            cost: { $0?.cost ?? 0 })
+            of: request.group, request, as: CallClass(query), deadline: deadline,
+            ignoringBreaker: freshness == .local, cost: { $0?.cost ?? 0 }, askFollower: askFollower)
         if freshness == .linearizable, Basis.current != nil {
             invalidations = query.invalidations(of: found.answer)
         }
-        return (found.answer, found.applied)
+        return found
     }
 }

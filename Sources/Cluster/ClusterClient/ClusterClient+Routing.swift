@@ -15,16 +15,22 @@ import Wire
 extension ClusterClient {
     /// Calls the presumed leader, then other replicas, until one answers, the deadline passes or
     /// the group's circuit breaker opens.
+    ///
+    /// - Parameter askFollower: May find the answer without the leader, in the tenant's same turn.
     func callLeader<Call: LeaderCall>(
         of group: GroupID, _ call: Call, as kind: CallClass = .lookups, deadline: Instant,
-        ignoringBreaker: Bool = false, cost: (Call.Answer?) -> Int = { _ in 0 }
+        ignoringBreaker: Bool = false, cost: (Call.Answer?) -> Int = { _ in 0 },
+        askFollower: () async -> Call.Answer? = { nil }
     ) async throws(ClusterError) -> Call.Answer {
         var page = PageReservation(for: kind, isRepeatable: Call.self == QueryRequest.self)
         // Waiting for memory within `admit` would keep small listings from their turns.
         repeat {
             let answer = try await self.admit(kind, to: group, deadline: deadline, cost: cost) {
                 () async throws(ClusterError) -> Call.Answer? in
-                try await self.callLeader(
+                if let found = await askFollower() {
+                    return page.reserveNow { Call.sizeBytes(of: found) } ? found : nil
+                }
+                return try await self.callLeader(
                     of: group, each: { _ in call }, deadline: deadline,
                     ignoringBreaker: ignoringBreaker, accepts: { page.reserveNow($0) })
             }

@@ -36,6 +36,7 @@ package final class ClusterClient: Sendable {
     let health = Mutex(HealthMonitor.State())
     /// The calls that leave in the loop's next turn.
     let openCalls = Mutex<[SharedCall.Destination: SharedCall]>([:])
+    let followerReads: FollowerReads
 
     struct State: Sendable {
         var routes: GroupRoutes
@@ -81,6 +82,7 @@ package final class ClusterClient: Sendable {
         self.peers = peers
         self.node = node
         self.settings = settings
+        self.followerReads = FollowerReads(on: loop)
         let seed = environment.randomNumber()
         self.state = Mutex(
             State(

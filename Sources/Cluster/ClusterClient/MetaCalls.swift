@@ -212,12 +212,7 @@ package enum Freshness: UInt8, WireMessage {
     package func answer(
         from replicas: any LocalReplicas, by deadline: Instant
     ) async throws(CallError) -> LeaderResponse<QueryAnswer>? {
-        // Only decoders check limits, and a query may have a client's values.
-        let bytes = self.query.encoded
-        guard bytes.count <= Self.maxLocalBytes, (try? AnyQuery(decoding: bytes)) != nil else {
-            return nil
-        }
-        return try await replicas.answer(self, by: deadline)
+        self.isWithinLimits ? try await replicas.answer(self, by: deadline) : nil
     }
 
     package static func sizeBytes(of answer: QueryAnswer) -> Int { answer.answer.sizeBytes }

@@ -1,4 +1,5 @@
 import Catalog
+import PeerTransport
 import Primitives
 import Signing
 import Wire
@@ -12,6 +13,12 @@ import Wire
     package let group: GroupID
     package let accessKey: AccessKeyID
     package let scope: SigV4Scope
+
+    package func answer(
+        from replicas: any LocalReplicas, by deadline: Instant
+    ) async throws(CallError) -> LeaderResponse<Answer>? {
+        self.isWithinLimits ? try await replicas.answer(self, by: deadline) : nil
+    }
 }
 
 /// The response to a request for a SigV4 signing key.
@@ -29,6 +36,12 @@ import Wire
 
     package let group: GroupID
     package let bucket: BucketName
+
+    package func answer(
+        from replicas: any LocalReplicas, by deadline: Instant
+    ) async throws(CallError) -> LeaderResponse<Answer>? {
+        try await replicas.answer(self, by: deadline)
+    }
 }
 
 /// The response to a request for a bucket and its key.

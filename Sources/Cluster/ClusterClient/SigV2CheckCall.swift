@@ -1,4 +1,5 @@
 import Catalog
+import PeerTransport
 import Primitives
 import Signing
 import Wire
@@ -17,6 +18,12 @@ import Wire
     @Limit(Self.textLimitBytes) package let text: [UInt8]
     /// The HMAC-SHA1 of the text.
     @Limit(ParsedSigV2.signatureBytes) package let signature: [UInt8]
+
+    package func answer(
+        from replicas: any LocalReplicas, by deadline: Instant
+    ) async throws(CallError) -> LeaderResponse<Answer>? {
+        self.isWithinLimits ? try await replicas.answer(self, by: deadline) : nil
+    }
 }
 
 /// The result of verifying a SigV2 signature.

@@ -39,4 +39,10 @@ import Wire
     package func matches(_ answer: Answer) -> Bool {
         answer.items.count == self.request.items.count
     }
+
+    package func answer(
+        from replicas: any LocalReplicas, by deadline: Instant
+    ) async throws(CallError) -> LeaderResponse<Answer>? {
+        self.isWithinLimits ? try await replicas.answer(self, by: deadline) : nil
+    }
 }

@@ -391,6 +391,7 @@ package actor MetaNode {
             self.snapshotInstaller.take(offered, driver, on: self)
         }
         if let change = effects.roleChange { self.roleChanged(change, driver) }
+        driver.state.follower.publish(driver)
         self.noteRecovery(of: driver)
     }
 
@@ -411,7 +412,7 @@ package actor MetaNode {
         }
         driver.membership.leadingSince = change.role == .leader ? self.environment.now : nil
         driver.syncNotes = change.role == .leader ? SyncNoteTables(term: change.term) : nil
-        // A follower looks up few rows, so the leader's would waste memory.
+        // A follower evaluates nothing, so most of the leader's rows would waste memory.
         guard change.role == .leader else { return driver.state.store.cache.removeAll() }
         self.counters.electionsWon.add()
         let isCurrent = !driver.replica.unappliedEntries.contains { $0.kind == .command }

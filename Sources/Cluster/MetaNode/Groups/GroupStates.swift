@@ -16,6 +16,7 @@ package struct GroupState: Sendable {
     let feed: InvalidationFeed
     let watch = SlotWatch()
     let soleVoter = SoleVoter()
+    let follower = FollowerStanding()
 
     /// - Parameter invalidationsKept: The capacity of the invalidation feed, in names.
     init(

@@ -94,6 +94,7 @@ extension MetaNode {
         guard !self.isStopped, let driver = self.groups[group], !driver.isHalted else { return nil }
         driver.isHalted = true
         driver.state.soleVoter.withdraw()
+        driver.state.follower.publish(driver)
         if !driver.isQuiet {
             let isQuiet = await withUnsafeContinuation { waiter in
                 guard !driver.isQuiet, !self.isStopped else {

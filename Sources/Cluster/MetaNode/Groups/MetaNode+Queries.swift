@@ -25,10 +25,11 @@ extension MetaNode {
 
     /// Queries the local replica, and returns `nil` if it finds nothing. Throws as `query` does.
     package nonisolated func read<Q: Query>(
-        _ query: Q, of group: GroupID, _ freshness: Freshness = .linearizable
+        _ query: Q, of group: GroupID, _ freshness: Freshness = .linearizable,
+        by deadline: Instant? = nil
     ) async throws -> Q.Answer? {
         let request = QueryRequest(group: group, freshness: freshness, query: AnyQuery(query))
-        let result = try await self.query(request).answer.result(of: Q.self)
+        let result = try await self.query(request, by: deadline).answer.result(of: Q.self)
         guard let result else { throw GroupRefusal.slotNotOwned }
         return result.found
     }
@@ -106,9 +107,7 @@ extension MetaNode {
         _ read: @escaping @Sendable (any EventLoop) async throws -> QueryAnswer
     ) async throws -> QueryAnswer {
         let roles = self.environment.loopRoles
-        let loop =
-            roles.clients.first { $0.isIsolatingCurrentContext() == true }
-            ?? roles.bulk[Int(group.rawValue) % roles.bulk.count]
+        let loop = roles.currentClient ?? roles.bulk[Int(group.rawValue) % roles.bulk.count]
         let result = OneShot<Result<QueryAnswer, any Error>>()
         let tenant = TenantContext.current.tenant
         let context = tenant == .system ? TenantContext.system : TenantContext(tenant)
@@ -205,6 +204,38 @@ extension MetaNode: LocalReplicas {
         }
     }
 
+    package nonisolated func answer(
+        _ request: BucketKeyRequest, by deadline: Instant
+    ) async throws(CallError) -> LeaderResponse<BucketKeyResponse> {
+        try await self.serve(BucketKeyRequest.kind, by: deadline) {
+            try await SecretCalls(self, by: deadline).bucketKey(request)
+        }
+    }
+
+    package nonisolated func answer(
+        _ request: SigningKeyRequest, by deadline: Instant
+    ) async throws(CallError) -> LeaderResponse<SigningKeyResponse> {
+        try await self.serve(SigningKeyRequest.kind, by: deadline) {
+            try await SecretCalls(self, by: deadline).signingKey(request)
+        }
+    }
+
+    package nonisolated func answer(
+        _ request: SigV2CheckRequest, by deadline: Instant
+    ) async throws(CallError) -> LeaderResponse<SigV2CheckResult> {
+        try await self.serve(SigV2CheckRequest.kind, by: deadline) {
+            try await SecretCalls(self, by: deadline).checkSigV2(request)
+        }
+    }
+
+    package nonisolated func answer(
+        _ request: SyncNotesCall, by deadline: Instant
+    ) async throws(CallError) -> LeaderResponse<SyncNotesPage> {
+        try await self.serve(SyncNotesCall.kind, by: deadline) {
+            try await SyncNoteCalls.answer(request, on: self, by: deadline)
+        }
+    }
+
     /// Serves one of this node's own calls, and fails it as the transport would.
     private nonisolated func serve<Answer>(
         _ kind: UInt16, by deadline: Instant, _ answer: () async throws -> Answer
@@ -231,9 +262,22 @@ extension MetaNode: LocalReplicas {
         return commit
     }
 
+    package nonisolated func followerIndex(of group: GroupID) -> LogIndex? {
+        guard let state = self.states[group], state.follower.isConfirmed, !self.isFenced(group)
+        else { return nil }
+        return state.feed.through
+    }
+
+    package nonisolated func awaitFollower(
+        of group: GroupID, reaching index: LogIndex, atMost span: Duration, on loop: any EventLoop
+    ) async -> Bool {
+        _ = await self.states[group]?.feed.wait(for: index, atMost: span, on: loop)
+        return self.followerIndex(of: group).map { $0 >= index } ?? false
+    }
+
     package nonisolated func answerFromMemory(
         _ query: AnyQuery, in group: GroupID
-    ) -> LocalAnswer? {
+    ) -> QueryAnswer? {
         // Read the index first, so that it is a lower bound for the answer.
         guard !self.isFenced(group),
             let state = self.states[group], let through = state.feed.through,
@@ -241,12 +285,12 @@ extension MetaNode: LocalReplicas {
         else { return nil }
         self.counters.queries.add()
         self.counters.queriesFromCache.add()
-        return (answer.withoutSecrets, through)
+        return QueryAnswer(answer.withoutSecrets, applied: through)
     }
 
     package nonisolated func answerFromDisk(
         _ query: AnyQuery, in group: GroupID, on loop: any EventLoop
-    ) async -> LocalAnswer? {
+    ) async -> QueryAnswer? {
         guard !self.isFenced(group), let state = self.states[group],
             let through = state.feed.through
         else { return nil }
@@ -256,7 +300,7 @@ extension MetaNode: LocalReplicas {
             // The state may have been found to be wrong during the read.
             guard !self.isFenced(group), self.states[group]?.generation == state.generation
             else { return nil }
-            return (found.answer.withoutSecrets, through)
+            return QueryAnswer(found.answer.withoutSecrets, applied: through, cost: found.cost)
         } catch {
             return nil
         }

@@ -89,6 +89,7 @@ package enum HistoryCheck {
             driver.membership.isCheckingHistory = false
             driver.membership.isHistoryConfirmed =
                 isConfirmed && driver.replica.term == term && driver.replica.leader == leader
+            driver.state.follower.publish(driver)
         }
     }
 

@@ -9,8 +9,12 @@ import Wire
 /// Serves the calls that need the master keys.
 struct SecretCalls: Sendable {
     private let meta: MetaNode
+    /// When to give up one of this node's own calls. Another node's is ended by its connection.
+    private let deadline: Instant?
 
-    init(_ meta: MetaNode) { self.meta = meta }
+    init(_ meta: MetaNode, by deadline: Instant? = nil) {
+        (self.meta, self.deadline) = (meta, deadline)
+    }
 
     private var secrets: MetaSecrets { self.meta.secrets }
     private var environment: any Environment { self.meta.environment }
@@ -38,21 +42,24 @@ struct SecretCalls: Sendable {
         }
     }
 
-    private func signingKey(_ request: SigningKeyRequest) async throws -> SigningKeyResponse {
-        let key = try await self.meta.read(AccessKeyQuery(request.accessKey), of: request.group)
+    func signingKey(_ request: SigningKeyRequest) async throws -> SigningKeyResponse {
+        let key = try await self.meta.read(
+            AccessKeyQuery(request.accessKey), of: request.group, by: self.deadline)
         guard let key, key.state == .active else { return .absent }
         return .found(key.withoutSecret, try self.secrets.signingKey(of: key, scope: request.scope))
     }
 
-    private func checkSigV2(_ request: SigV2CheckRequest) async throws -> SigV2CheckResult {
-        let key = try await self.meta.read(AccessKeyQuery(request.accessKey), of: request.group)
+    func checkSigV2(_ request: SigV2CheckRequest) async throws -> SigV2CheckResult {
+        let key = try await self.meta.read(
+            AccessKeyQuery(request.accessKey), of: request.group, by: self.deadline)
         guard let key, key.state == .active else { return .unknownKey }
         return try self.secrets.verify(request.signature, over: request.text, by: key)
             ? .valid(key.withoutSecret) : .invalid
     }
 
-    private func bucketKey(_ request: BucketKeyRequest) async throws -> BucketKeyResponse {
-        let bucket = try await self.meta.read(BucketQuery(request.bucket), of: request.group)
+    func bucketKey(_ request: BucketKeyRequest) async throws -> BucketKeyResponse {
+        let bucket = try await self.meta.read(
+            BucketQuery(request.bucket), of: request.group, by: self.deadline)
         guard let bucket else { return .noSuchBucket }
         return .found(
             bucket.withoutKey.withoutCrossOrigin, key: try self.secrets.key(of: bucket))

@@ -12,7 +12,9 @@ import Wire
 /// *transfer* (download, upload or move) of an item. Edges let a device delete only what it has
 /// seen. Its requests may go to any edge, so the notes are kept in the leader's memory.
 enum SyncNoteCalls {
-    static func answer(_ call: SyncNotesCall, on meta: MetaNode) async throws -> SyncNotesPage {
+    static func answer(
+        _ call: SyncNotesCall, on meta: MetaNode, by deadline: Instant? = nil
+    ) async throws -> SyncNotesPage {
         // A listing must reach the real leader, so a quorum confirms the leadership. If a deposed
         // leader accepted it, its successor would take the folder for one that the client had no
         // need to list, and let the client delete files in it that it has never seen.
@@ -27,7 +29,7 @@ enum SyncNoteCalls {
         }
         let ownership = try await meta.read(
             SlotQuery(of: call.request.drive.slot), of: call.group,
-            isTransfer ? .leaderLocal : .linearizable)
+            isTransfer ? .leaderLocal : .linearizable, by: deadline)
         guard case .owned(let epoch, _) = ownership else { throw GroupRefusal.slotNotOwned }
         return try await self.answer(call, in: epoch, on: meta)
     }

@@ -101,12 +101,13 @@ final class CurrentObjects: Sendable {
         let fences = self.metadata.cluster.localFenceCount
         var local = self.metadata.cluster.queryLocalReplica(query, in: group)
         if local == nil, let loop, self.heads.followsLocalReplica(of: group) {
-            local = await self.metadata.cluster.queryLocalDisk(query, in: group, on: loop)
+            local = await self.metadata.cluster.queryLocalDisk(
+                query, in: group, on: loop, by: deadline)
         }
-        guard let (answer, applied) = local else { return false }
+        guard let local else { return false }
         do {
             let current: CurrentObject
-            switch answer.result(of: ObjectQuery.self) {
+            switch local.answer.result(of: ObjectQuery.self) {
             case .found(let found):
                 current = try await self.open(found, in: object.name.bucket, deadline: deadline)
             case .absent: current = .absent
@@ -114,7 +115,7 @@ final class CurrentObjects: Sendable {
             }
             self.counters.heads.foundInLocalReplica.add()
             return self.heads.admit(
-                current, of: object, in: group, readAt: applied, fenceCount: fences)
+                current, of: object, in: group, readAt: local.applied, fenceCount: fences)
         } catch {
             // The bucket may have been deleted. The leader decides.
             return false

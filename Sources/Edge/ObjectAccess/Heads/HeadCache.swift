@@ -24,8 +24,6 @@ package final class HeadCache: Sendable {
     private static let retryDelay: Duration = .milliseconds(50)
     /// How long a group may go unused before the edge stops following it.
     private static let idleTime: Duration = .seconds(60)
-    /// The timeout for one read index request.
-    private static let roundTimeout: Duration = .seconds(2)
     /// How often a group is confirmed while it serves reads with bounded staleness.
     private static let refreshAge: Duration = .milliseconds(500)
 
@@ -34,10 +32,8 @@ package final class HeadCache: Sendable {
     private static let batchTime: Duration = .milliseconds(250)
 
     private typealias Observer = @Sendable (InvalidationUpdate, GroupID) -> Void
-    private typealias RoundWaiter = UnsafeContinuation<Result<LogIndex, ClusterError>, Never>
 
     private struct Group: Sendable {
-        var rounds = RequestCoalescer<RoundWaiter>()
         var source: StreamSource
         var waiters = IndexWaiters()
         /// The highest read index, which the stream must reach without a pause.
@@ -67,6 +63,7 @@ package final class HeadCache: Sendable {
 
     private let environment: any Environment
     private let cluster: ClusterClient
+    private let rounds: ReadIndexRounds
     private let counters: HeadCounters
     package let boundedAge: Duration
     private let state: Mutex<State>
@@ -77,6 +74,7 @@ package final class HeadCache: Sendable {
     ) {
         self.environment = environment
         self.cluster = cluster
+        self.rounds = ReadIndexRounds(on: cluster.loop)
         self.counters = counters
         self.boundedAge = settings.boundedAge
         self.state = Mutex(
@@ -224,13 +222,13 @@ package final class HeadCache: Sendable {
         }
         if let local { return local }
         while true {
-            let answer = await withUnsafeContinuation { (waiter: RoundWaiter) in
-                let now = self.environment.now
-                let mustStart = self.state.withLock { state in
-                    self.use(group, at: now, &state)
-                    return state.groups[group]?.rounds.join(waiter) ?? false
+            self.follow(group)
+            let answer: ReadIndexRounds.Answer = await withUnsafeContinuation { waiter in
+                self.rounds.join(group) {
+                    waiter.resume(returning: $0)
+                } request: { (end) async throws(ClusterError) in
+                    try await self.confirm(group, by: end)
                 }
-                if mustStart { self.cluster.loop.spawn { await self.runRounds(of: group) } }
             }
             switch answer {
             case .success(let index): return index
@@ -252,30 +250,19 @@ package final class HeadCache: Sendable {
         return index
     }
 
-    private func runRounds(of group: GroupID) async {
-        while self.state.withLock({ $0.groups[group]?.rounds.begin() ?? false }) {
-            let asked = self.environment.now
-            let (committed, replica) = self.state.withLock {
-                ($0.cache.committed(group), $0.groups[group]?.polled)
-            }
-            let answer: Result<LogIndex, ClusterError>
-            do throws(ClusterError) {
-                let index = try await self.cluster.readIndex(
-                    of: group, for: replica, deadline: asked + Self.roundTimeout)
-                self.forgetIfInDoubt(group, wentBack: index < committed)
-                self.state.withLock { $0.groups[group]?.wanted }?.reached(index)
-                answer = .success(index)
-            } catch { answer = .failure(error) }
-            let served = self.state.withLock { state -> [RoundWaiter] in
-                if case .success(let index) = answer {
-                    state.cache.confirmed(index, askedAt: asked, of: group)
-                }
-                return state.groups[group]?.rounds.end() ?? []
-            }
-            for waiter in served { waiter.resume(returning: answer) }
-            // A sole voter answers without suspending, and this is Raft's loop.
-            do { try await self.cluster.loop.sleep(for: .zero) } catch {}
+    /// Makes the request of one round, and confirms the cache with its answer.
+    private func confirm(_ group: GroupID, by deadline: Instant) async throws(ClusterError)
+        -> LogIndex
+    {
+        let asked = self.environment.now
+        let (committed, replica) = self.state.withLock {
+            ($0.cache.committed(group), $0.groups[group]?.polled)
         }
+        let index = try await self.cluster.readIndex(of: group, for: replica, deadline: deadline)
+        self.forgetIfInDoubt(group, wentBack: index < committed)
+        self.state.withLock { $0.groups[group]?.wanted }?.reached(index)
+        self.state.withLock { $0.cache.confirmed(index, askedAt: asked, of: group) }
+        return index
     }
 
     /// Starts over if a group may have been restored from a snapshot, or read from a replica that
