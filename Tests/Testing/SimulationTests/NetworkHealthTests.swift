@@ -15,9 +15,7 @@ import Testing
 
 /// Tests what a cluster does about lossy links, and what `holdfast status` says about broken ones.
 @Suite(.ci) struct NetworkHealthTests {
-    /// A handover takes 12 s on average, but TCP's backoff gives it a long tail. About one seed in
-    /// eight needs more than 20 s.
-    private static let seeds: ClosedRange<UInt64> = Tier.pick(2...2, long: 2...4)
+    private static let seeds: ClosedRange<UInt64> = Tier.pick(1...1, long: 1...4)
 
     @Test(arguments: Self.seeds)
     func `a leader that loses a fifth of its packets hands over, and requests are fast again`(

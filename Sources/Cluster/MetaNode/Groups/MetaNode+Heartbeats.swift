@@ -148,10 +148,11 @@ extension MetaNode {
                 + (self.outbox.answersThatCanWait.removeValue(forKey: node) ?? [])
             let runs = RaftEnvelope.runs(of: items)
             for (place, run) in (runs.isEmpty ? [[]] : runs).enumerated() {
+                let isRound = self.outbox.isHeartbeat && place == 0
                 let envelope = RaftEnvelope(
                     items: run, space: self.disk.space, clock: self.clockWatch.stamp(for: node),
-                    link: self.links.report(for: node),
-                    digests: self.outbox.isHeartbeat && place == 0 ? digests : [])
+                    link: isRound ? self.links.report(for: node) : nil,
+                    digests: isRound ? digests : [])
                 self.counters.batches.heartbeats.add()
                 self.peers.sendUrgent(
                     node, kind: MetaCallKind.raftHeartbeats, envelope.encoded)

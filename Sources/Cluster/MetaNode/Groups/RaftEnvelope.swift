@@ -23,7 +23,7 @@ import Wire
     package private(set) var space: DiskSpace = .ample
     /// The sender's clock. Present only in heartbeat envelopes.
     package private(set) var clock: ClockStamp?
-    /// The state of the sender's links. Present only in heartbeat envelopes.
+    /// The state of the sender's links. Present once per heartbeat round: see `PeerLinkHealth`.
     package private(set) var link: PeerLinkReport?
     /// The digests of the sender's replicas. Present once per heartbeat round.
     @Limit(Self.maxMessages) package private(set) var digests: [StateClaim] = []

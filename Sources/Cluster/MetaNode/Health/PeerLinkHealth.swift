@@ -11,6 +11,9 @@ import Wire
 ///
 /// A node that is starved of CPU time may also pause between dating a heartbeat and sending it. Its
 /// next one is then dated late too. So a stall counts only between evenly dated heartbeats.
+///
+/// Only the heartbeats of the periodic rounds may therefore be recorded. Those that confirm reads
+/// and commits leave at any time, and five of them a second would hide nearly every stall.
 package struct PeerLinkHealth: Equatable, Sendable {
     /// The increase in transit time, beyond one idle round trip, that counts as a retransmission.
     ///
@@ -54,7 +57,7 @@ package struct PeerLinkHealth: Equatable, Sendable {
 
     package init(now: Instant) { self.secondEnds = now + .seconds(1) }
 
-    /// Records a heartbeat. `sent` is on the peer's monotonic clock.
+    /// Records a periodic heartbeat. `sent` is on the peer's monotonic clock.
     package mutating func heard(
         _ report: PeerLinkReport, from peer: NodeID, sent: Instant, received: Instant,
         roundTrip: Duration?
