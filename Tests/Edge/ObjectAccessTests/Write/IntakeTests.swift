@@ -51,7 +51,7 @@ struct ChunkDraftTests {
 }
 
 /// Yields a few bytes at long intervals.
-private final class SlowSource: BodySource {
+final class SlowSource: BodySource {
     private var rest: ArraySlice<UInt8>
     private let dripBytes: Int
     private let interval: Duration

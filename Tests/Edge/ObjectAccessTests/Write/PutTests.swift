@@ -214,32 +214,39 @@ struct PutTests {
         }
     }
 
-    @Test func `under memory pressure chunks end early, at a frame boundary`() throws {
+    /// A chunk's memory grows to 16, 64, 320 and then 1,344 KiB. The senders pause before each
+    /// read, so that a chunk is stored, and its memory is free again, before the next one grows.
+    @Test(arguments: [
+        (3, 1 << 20, [327_680, 327_680, 144_640]), (1, 128 << 10, [65_536, 65_536, 18_928]),
+        (1, 32 << 10, [16_384, 16_384, 7_232]),
+    ])
+    func `under memory pressure chunks end at a frame boundary, if they have memory for a frame`(
+        uploads: Int, budgetBytes: Int, chunkSizes: [Int]
+    ) throws {
         var settings = ObjectAccessSettings()
-        settings.intakeBudgetBytes = 3 << 20
+        settings.intakeBudgetBytes = budgetBytes
         let world = try AccessWorld(settings)
-        let body = someBytes(2_500_000)
+        let body = someBytes(chunkSizes.reduce(0, +))
         world.run {
             try await withThrowingTaskGroup(of: Void.self) { group in
-                for number in 0..<3 {
-                    group.addTask { _ = try await world.put("k\(number)", body) }
+                for number in 0..<uploads {
+                    group.addTask {
+                        let source = SlowSource(
+                            body, dripBytes: body.count, every: .milliseconds(100), on: world.loop)
+                        _ = try await world.put("k\(number)", source)
+                    }
                 }
                 try await group.waitForAll()
             }
-            for number in 0..<3 {
+            for number in 0..<uploads {
                 let isSame = try await world.get("k\(number)") == body
                 #expect(isSame)
             }
-            var maxChunks = 0
-            for commit in world.cluster.commits {
-                guard case .chunks(let chunks) = commit.content.manifest else { continue }
-                maxChunks = max(maxChunks, chunks.count)
-                // A chunk that can't grow at all ends at its first reservation.
-                let sizes = chunks.dropLast().map(\.plainLength)
-                #expect(sizes.allSatisfy { $0 % 65_536 == 0 || $0 == 16_384 }, "\(sizes)")
-                #expect(sizes.count < 20, "\(sizes)")
+            let stored = world.cluster.commits.map { commit -> [Int] in
+                guard case .chunks(let chunks) = commit.content.manifest else { return [] }
+                return chunks.map { Int($0.plainLength) }
             }
-            #expect(maxChunks > 1, "a body of less than a chunk was cut")
+            expectEqual(stored, Array(repeating: chunkSizes, count: uploads))
         }
     }
 
