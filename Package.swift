@@ -677,7 +677,7 @@ let package = Package(
         .testTarget(
             name: "SyncAgentTests",
             dependencies: [
-                "APITesting", "Catalog", "FileClient", "Formats", "IORuntime", "MetaNode",
+                "APITesting", "Catalog", "FileClient", "Formats", "IORuntime", "MetaNode", "Node",
                 "ObjectAccess", "Primitives", "SimulatedRuntime", "Simulation", "StoreNode",
                 "SyncAgent", "SyncPlan", "Telemetry", "TestSupport", "Workloads",
             ], path: "Tests/Client/SyncAgentTests"),

@@ -1,6 +1,10 @@
+import APITesting
+import Node
 import Primitives
 import SimulatedRuntime
+import Simulation
 import SyncAgent
+import Telemetry
 import TestSupport
 import Testing
 
@@ -107,17 +111,26 @@ import Testing
     }
 
     /// If a notification overtakes the upload's response, the agent can't know that it is its own.
+    /// So the WebSocket is slower here than the other connections.
     @Test func `a small edit reads the feed once, unless its notification comes first`() throws {
         try SyncStory.run { story in
+            story.network.shortTransferProbability = 0
+            story.network.delayedResponses = ("/v1/notifications", .milliseconds(100))
             _ = story.startAgent()
-            var sizes: [Int] = []
-            for name in 1...25 {
-                let before = story.network.receivedBytes(of: story.laptop)
+            var (reads, sizes) = ([Int](), [Int]())
+            for name in 0...10 {
+                let before = (try story.getCount, story.network.receivedBytes(of: story.laptop))
                 try story.write("\(name)", "text")
                 try await story.pause(.seconds(2))
-                sizes.append(story.network.receivedBytes(of: story.laptop) - before)
+                reads.append(try story.getCount - before.0)
+                sizes.append(story.network.receivedBytes(of: story.laptop) - before.1)
             }
-            #expect(sizes.count(where: (1_000..<2_600).contains) >= 3, "\(sizes)")
+            // A socket's first notification may be about the user's access, so it is never ignored.
+            expectEqual(Array(reads.dropFirst()), Array(repeating: 1, count: 10))
+            #expect(sizes.dropFirst().allSatisfy { (1_000..<2_600).contains($0) }, "\(sizes)")
+            try await story.put("other", "text")
+            try await story.pause(.seconds(2))
+            #expect(try story.read("other") == "text")
         }
     }
 
@@ -143,4 +156,15 @@ import Testing
 extension SyncStory {
     fileprivate var network: SimulatedNetwork { self.simulator.network }
     fileprivate var serverBytes: Int { self.network.receivedBytes(of: self.simulator.nodes[0]) }
+
+    /// The `GET` requests that the server has answered.
+    fileprivate var getCount: Int {
+        get throws {
+            let node = try #require(self.ada.cluster.node(on: self.ada.cluster.machines[0]))
+            let metric = #"holdfast_edge_requests_total{method="GET",status="2xx"} "#
+            let lines = node.registry.exposition.splitBytes(separator: "\n")
+            let line = try #require(lines.first { $0.hasPrefix(metric) })
+            return try #require(Int(line.dropFirst(metric.count)))
+        }
+    }
 }

@@ -1,4 +1,5 @@
 import IORuntime
+import Primitives
 
 /// A TCP connection: two endpoints, and a pipe in each direction.
 final class SimulatedConnection {
@@ -44,6 +45,19 @@ final class SimulatedConnection {
                 left -= min(bytes.count, left)
                 if left == 0 { for end in self?.ends ?? [] { end.resetArrived() } }
             }
+        }
+    }
+
+    /// Delays what the server sends, once it has received a segment that contains `text`.
+    func delayResponses(to text: String, by delay: Duration) {
+        let (requests, responses) = (self.clientToServer, self.serverToClient)
+        requests.deliver = { [weak responses, deliver = requests.deliver] segment in
+            if case .bytes(let bytes) = segment,
+                String(decoding: bytes, as: UTF8.self).containsBytes(text)
+            {
+                responses?.extraDelay = delay
+            }
+            deliver(segment)
         }
     }
 

@@ -26,6 +26,10 @@ package final class SimulatedNetwork: @unchecked Sendable {
         didSet { self.simulator.note("network", "the name server is \(self.nameServer)") }
     }
 
+    /// Delays what the server sends on each new connection, once its client has sent `text` in one
+    /// write. This puts the events of two connections in a known order.
+    package var delayedResponses: (text: String, delay: Duration)?
+
     /// The maximum length of a listener's accept queue. Further SYNs are dropped.
     package static let backlogLimit = 1024
 
@@ -285,6 +289,9 @@ extension SimulatedNetwork {
         self.connections.append(connection)
         if let range = self.cuts[connection.client.process.node.index] {
             connection.cut(afterBytes: range.lowerBound + self.generator.below(range.count))
+        }
+        if let (text, delay) = self.delayedResponses {
+            connection.delayResponses(to: text, by: delay)
         }
     }
 

@@ -19,6 +19,8 @@ final class SimulatedPipe {
     var deliver: (Segment) -> Void = { _ in }
     /// Called when a full pipe has space again.
     var onSpaceAvailable: () -> Void = {}
+    /// How much longer segments take than the path alone would need.
+    var extraDelay = Duration.zero
 
     private let capacityBytes: Int
     private unowned let network: SimulatedNetwork
@@ -46,7 +48,7 @@ final class SimulatedPipe {
         }
         // Segments never overtake each other.
         let arrival = self.network.arrival(on: self.path, sizeBytes: sizeBytes)
-        self.lastDue = max(self.lastDue, arrival)
+        self.lastDue = max(self.lastDue, arrival + self.extraDelay)
         self.inFlight.append((self.lastDue, segment))
         self.schedulePump()
     }
