@@ -1,5 +1,6 @@
 """Naming damaged files, getting them back, and replacing the first node."""
 
+import hashlib
 import http.client
 import os
 import shutil
@@ -72,6 +73,20 @@ def test_lost_files_are_named_with_their_backup_and_restored_into_a_folder(tmp_p
             (entry["action"], entry["name"]) for entry in entries if entry["username"] == "system"}
         small = cluster.add_user("--quota", "1M").name
         assert "exceed the drive's quota" in run(home, *restore, "ada", f"{small}/all", status=1)
+
+
+def test_a_restored_file_that_came_in_parts_gets_an_md5(tmp_path):
+    with Cluster(tmp_path / "cluster", nodes=1) as cluster:
+        ada = add_ada(cluster)
+        put(ada, "docs/whole", b"whole")
+        upload = ada.send("POST", "uploads", {"path": "ada/docs/parts", "size": 5}, status=201)
+        ada.send("PUT", f"uploads/{upload['id']}/chunks/1", b"parts")
+        cluster.admin("backup", "create", "--to", tmp_path / "backup")
+        run(cluster.directory, "backup", "restore-files", "--from", tmp_path / "backup", "ada/docs", "ada/back")
+        etags = {"parts": hashlib.md5(b"parts").hexdigest(), "whole": hashlib.sha256(b"whole").hexdigest()[:32] + "-0"}
+        for name, etag in etags.items():
+            ada.send("HEAD", f"/ada/back/{name}")
+            assert ada.headers["ETag"] == f'"{etag}"'
 
 
 def test_lost_files_are_replaced_by_uploading_them_again(tmp_path):

@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import Formats
 import IORuntime
 import MetaNode
 import Node
@@ -134,6 +135,32 @@ struct UpgradeScenarioTests {
             #expect(outcome == .clusterVersion(Self.new))
             try await testbed.simulator.loop.sleep(for: .seconds(10))
             try await expectEqual(testbed.groupVersions(), [Self.new])
+        }
+    }
+
+    @Test func `a part gets an MD5 until the upgrade is confirmed`() throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.release) = (1, .release03)
+        settings.buckets.append(try #require(BucketName("ben")))
+        try Testbed(seed: 72, settings).run { testbed in
+            try await testbed.replace(testbed[0], with: .release04)
+            let ben = try await APIClient(testbed, "ben")
+            func etag(of part: [UInt8], at path: String) async throws -> String {
+                let plan: JSONValue = ["path": .text(path), "size": .integer(part.count)]
+                let id = try await ben.expect(201, "POST uploads", plan).string("id")
+                return try await ben.expect(200, "PUT uploads/\(id)/chunks/1", body: part)
+                    .requiredHeader("etag")
+            }
+            let (first, second) = (bytes(100, 1), bytes(100, 2))
+            // Every node could read the new format now, but the old release may still return.
+            try await testbed.wait("the release is known") {
+                $0.cluster.node(on: $0[0])?.cluster.isSupportedByAllNodes(.release04) == true
+            }
+            expectEqual(try await etag(of: first, at: "ben/a"), "\"\(first.md5)\"")
+            await expectNil(testbed.refusal(of: testbed.cluster.makeOperator()))
+            #expect(try await testbed.allowsNewFormats(through: testbed[0]))
+            expectEqual(
+                try await etag(of: second, at: "ben/b"), "\"\(second.sha256.prefix(32))-0\"")
         }
     }
 

@@ -116,6 +116,26 @@ struct WitnessScenarioTests {
         }
     }
 
+    @Test func `a store's report to its own node ends in time, although the state is slow`() throws
+    {
+        try Self.testbed(nodes: 3).run { testbed in
+            let (group, leader) = (try testbed.dataGroup(), try await testbed.leader())
+            let cluster = try #require(testbed.cluster.node(on: leader)).cluster
+            let orphan = ChunkKey(
+                slot: testbed.client.bucket.slot, name: ChunkName(high: 1, low: 1))
+            let mark = MarkChunksForDeletion(holder: cluster.node, chunks: [orphan])
+            // Before it asks a witness, the leader looks up the chunk's row in this lane.
+            leader.durations.lanes[.metadata] = .seconds(3)
+            let began = testbed.simulator.now
+            let hasFailed = await testbed.cluster.run(on: leader) { () -> Bool in
+                let deadline = leader.environment.now + .seconds(1)
+                return (try? await cluster.propose(mark, in: group, deadline: deadline)) == nil
+            }
+            expectEqual(hasFailed, true)
+            #expect(testbed.simulator.now - began < .seconds(2))
+        }
+    }
+
     @Test(arguments: [1, 3], [CatalogFamilies.heads, CatalogFamilies.manifests])
     func `slots move whole or not at all`(nodes: Int, family: Family) throws {
         var settings = SimulatedClusterSettings()

@@ -12,6 +12,9 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
     /// Set when the process dies. The loop's jobs are dropped from then on.
     var isDead = false
 
+    /// How long each job waits before it runs, as it would behind a step that stalls the loop.
+    package var lag: Duration?
+
     private unowned let simulator: Simulator
 
     init(_ simulator: Simulator, _ environment: SimulatedEnvironment?, index: Int) {
@@ -21,7 +24,9 @@ package final class SimulatedLoop: EventLoop, @unchecked Sendable {
     }
 
     package func enqueue(_ job: consuming ExecutorJob) {
-        self.simulator.enqueue(UnownedJob(job), on: self)
+        let (job, simulator) = (UnownedJob(job), self.simulator)
+        guard let lag else { return simulator.enqueue(job, on: self) }
+        simulator.schedule(after: lag, for: self.environment) { simulator.enqueue(job, on: self) }
     }
 
     package func checkIsolated() {

@@ -78,6 +78,24 @@ struct DiskSetTests {
         }
     }
 
+    @Test func `a stalled client loop doesn't make the disk that it reads look hung`() {
+        self.machine.runDisks { set in
+            let (client, chunk) = (self.machine.node.environment.simulatedLoops[1], Self.chunks[0])
+            // A disk is offline once a call has taken 15 s.
+            client.lag = .seconds(18)
+            let results = Notes<[UInt8]?>()
+            client.spawn {
+                let request = LocalReadRequest(ReadChunkRequest(name: chunk.name, frames: 0..<1))
+                results.add(await set.read(local: [request]).first?.sealed)
+            }
+            while results.all.isEmpty {
+                try await self.sleep(1)
+                try #require(await set.reports().map(\.state) == [.online, .online])
+            }
+            #expect(results.all == [chunk.sealed])
+        }
+    }
+
     private static func expectReadable(_ set: DiskSet) async {
         for chunk in Self.chunks { #expect(await set.copy(of: chunk.name).1 == chunk.sealed) }
     }

@@ -1,6 +1,9 @@
+import Catalog
 import Formats
 import HTTPSyntax
+import IORuntime
 import Node
+import ObjectAccess
 import Primitives
 import SimulatedAPI
 import SimulatedRuntime
@@ -66,6 +69,25 @@ import Testing
             expectEqual(try await Self.unindexed(ben), 0)
             let found = try await ben.pages("search?content=true&q=walrus")
             expectEqual(found.flatMap { $0.list("files") }.count, targets.count)
+        }
+    }
+
+    /// A request has 30 s for each step. The texts are inline, since a simulated cluster would
+    /// collect a chunk that waits for so long.
+    @Test func `a busy compute lane fails no text, and doesn't delay a short one`() throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.access.inlineBytes) = (1, 8 << 10)
+        settings.buckets.append(try #require(BucketName("ben")))
+        try Testbed(settings).run { testbed in
+            var ben = try await APIClient(testbed, "ben")
+            try await Self.prepare(ben)
+            ben.timeout = .seconds(60)
+            testbed[0].durations.lanes[.compute] = .seconds(33)
+            for (sizeBytes, waits) in [(4_000, false), (6_000, true)] {
+                let began = testbed.simulator.now
+                try await ben.create("ben/\(sizeBytes).txt", String(Self.text.prefix(sizeBytes)))
+                expectEqual(testbed.simulator.now - began >= .seconds(33), waits)
+            }
         }
     }
 
