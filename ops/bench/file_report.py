@@ -15,6 +15,7 @@ COLUMNS: dict[str, Callable[[Pass], float | None]] = {
     "p50 ms": lambda result: result.p50_seconds and result.p50_seconds * 1e3,
     "p99 ms": lambda result: result.p99_seconds and result.p99_seconds * 1e3,
     "client's CPU ms": lambda result: result.client_seconds / result.count * 1e3,
+    "sleeps": lambda result: result.sleeps / result.count or None,
     "memory, MB": lambda result: result.memory_bytes / 1e6 or None,
     "seconds": lambda result: result.seconds}
 RATE, COST = COLUMNS["per second"], COLUMNS["CPU ms"]
@@ -32,7 +33,7 @@ def print_figures(results: Results) -> None:
         columns = ([value for value in map(column, passes) if value is not None] for column in COLUMNS.values())
         return [figure(statistics.median(values)) if values else "" for values in columns]
 
-    print("\n## Medians\n\nCPU time is for each operation. Memory is the server's, after a pass.")
+    print("\n## Medians\n\nCPU time and sleeps are for each operation. Memory is the server's, after a pass.")
     print_table(["", "server", "interface", *COLUMNS], ([*key, *cells(passes)] for key, passes in results.items()), labels=3)
 
 

@@ -127,6 +127,16 @@ class Server(abc.ABC):
                 size += memory_of(process)[2]
         return size
 
+    def sleeps(self) -> collections.Counter[str]:
+        """Returns how often each running thread has gone to sleep: its voluntary context switches."""
+        counts: collections.Counter[str] = collections.Counter()
+        for process in self.processes():
+            with contextlib.suppress(OSError):  # A decoder has ended.
+                for thread in os.listdir(f"/proc/{process}/task"):
+                    with contextlib.suppress(OSError), open(f"/proc/{process}/task/{thread}/status", "rb") as file:
+                        counts[thread] = int(file.read().partition(b"\nvoluntary_ctxt_switches:")[2].split()[0])
+        return counts
+
     def settle(self, quiet_seconds: float, max_seconds: float) -> tuple[float, float]:
         """Waits until the server has been quiet for a while. Returns the time, and its CPU time, when that began."""
         samples = collections.deque([(time.monotonic(), self.processor_seconds())])

@@ -76,6 +76,7 @@ class Pass:
     seconds: float = 0
     server_seconds: float = 0
     client_seconds: float = 0
+    sleeps: int = 0
     memory_bytes: int = 0
     p50_seconds: float | None = None
     p99_seconds: float | None = None
@@ -169,10 +170,11 @@ def run_lap(client: Client, operation: Operation, settings: Settings, result: Pa
     server.settle(QUIET_SECONDS, 1 + settings.seconds)
     client.connect()
     time.sleep(HANDSHAKE_SECONDS)
-    before, own = server.processor_seconds(), own_seconds()
+    sleeps, before, own = server.sleeps(), server.processor_seconds(), own_seconds()
     tally = checked(lap.run())
     end = time.monotonic()
     result.client_seconds += own_seconds() - own
+    result.sleeps += (server.sleeps() - sleeps).total()
     uploaded: list[File] = lap.uploads.done if lap.uploads else []
     while True:
         quiet_since, _ = server.settle(lap.quiet_seconds, 1 + 10 * settings.seconds)
