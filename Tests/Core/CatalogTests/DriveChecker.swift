@@ -95,6 +95,36 @@ struct DriveChecker {
         try #require(hasBuckets || row.reservedBytes == held.reduce(0, +))
     }
 
+    /// Checks that each entry of the spelling index is that of a child. Once the drive is migrated,
+    /// also checks that a child without one is plain, and follows a row that is.
+    ///
+    /// - Returns: The number of entries.
+    @discardableResult
+    func checkSpellings() throws -> Int {
+        var unclaimed: Set<[UInt8]> = []
+        let cursor = self.scan(0xf6)
+        while let row = try cursor.next() { unclaimed.insert(row.key) }
+        let count = unclaimed.count
+        let isMigrated = try self.group.drive(self.drive)?.isMigrated == true
+        var previous: Item?
+        for item: Item in try self.rows(0x4a) where item.isPresent && item.number != .root {
+            var key = self.prefix(0xf6)
+            key.write(item.folder.rawValue)
+            key.writeRaw(item.name.utf8 + (item.isFolder ? [0x2f] : []))
+            let hasEntry = unclaimed.remove(key.key) != nil
+            // Nobody lists a folder that is being purged.
+            if case .purged = self.items[item.folder]?.state { continue }
+            if isMigrated, !hasEntry {
+                for row in [previous, item].compactMap(\.self) where row.folder == item.folder {
+                    try #require(!row.isFolder && row.name.utf8 == row.name.key, "\(item.name)")
+                }
+            }
+            previous = item
+        }
+        try #require(unclaimed.isEmpty)
+        return count
+    }
+
     /// Recounts the files by type, and what is ranked by size.
     private func check(_ counts: FileTypeCounts, _ versions: [FileVersion]) throws {
         var (files, bytes) = ([ItemType: UInt64](), [ItemType: UInt64]())
@@ -117,12 +147,16 @@ struct DriveChecker {
         try #require(count == expected)
     }
 
-    private func scan(_ firstByte: UInt8) -> any OrderedCursor {
+    private func prefix(_ firstByte: UInt8) -> KeyWriter {
         var prefix = KeyWriter()
         prefix.write(firstByte)
         prefix.write(self.drive.slot.rawValue)
         prefix.writeEscaped(self.drive.text.utf8)
-        return self.group.store.scan(CatalogFamilies.rows, KeyRange(prefix: prefix.key))
+        return prefix
+    }
+
+    private func scan(_ firstByte: UInt8) -> any OrderedCursor {
+        self.group.store.scan(CatalogFamilies.rows, KeyRange(prefix: self.prefix(firstByte).key))
     }
 
     private func rows<Row: WireMessage>(_ firstByte: UInt8) throws -> [Row] {

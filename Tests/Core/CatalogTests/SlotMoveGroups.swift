@@ -183,6 +183,7 @@ struct SlotMoveGroups {
         // This leaves an idle webhook, which any later write would wake.
         try self.leaveCancellation(of: "canceled-\(number)", world)
         try self.leaveFiles(in: "files-\(number)")
+        try world.migrate()
         try world.sampleUsage()
     }
 

@@ -164,6 +164,27 @@ struct UpgradeScenarioTests {
         }
     }
 
+    @Test func `the leader migrates old drives once the upgrade is confirmed`() throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.hasAllSlots, settings.release) = (1, true, Self.old)
+        try Testbed(seed: 72, settings).run { testbed in
+            try await APIClient(testbed, "ben").expect(201, "POST folders", ["path": "ben/A"])
+            try await testbed.replace(testbed[0], with: Self.new)
+            let (node, drive) = (try testbed.node(0), try #require(BucketName("ben")))
+            for isConfirmed in [false, true] {
+                if isConfirmed {
+                    _ = await testbed.cluster.submit(RaiseClusterVersion(to: Self.new))
+                }
+                try await testbed.simulator.loop.sleep(for: .seconds(20))
+                let group = try #require(node.cluster.group(owning: drive.slot))
+                let store = try #require(node.meta?.states[group]?.store.base as? SimulatedStore)
+                var row: Drive?
+                try store.inspect { row = try CatalogView($0).drive(drive).row() }
+                expectEqual(row?.isMigrated, isConfirmed)
+            }
+        }
+    }
+
     @Test func `a node without peers goes to the previous release's version by itself`() throws {
         var settings = SimulatedClusterSettings()
         (settings.nodeCount, settings.release) = (1, .release02)

@@ -78,6 +78,7 @@ package struct LeaderContext: Sendable {
             self.start(ReferenceRecount(self))
             self.start(RowExpiry(self))
             self.start(GroupVersionSync(self))
+            self.start(DriveMigrations(self))
             self.start(DriveRulesSync(self))
             self.start(UsageSampling(self))
             self.start(JobRecovery(self))

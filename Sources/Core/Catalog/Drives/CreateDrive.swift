@@ -33,9 +33,8 @@ import Wire
                 ? .driveCreated : .nameTaken
         }
         if let refusal: Outcome = try entry.secrets.refusal(of: self.wrappedKey) { return refusal }
-        try DriveTree.create(
-            self.drive, of: self.team, wrappedKey: self.wrappedKey, quotaBytes: self.quotaBytes,
-            in: entry)
+        try entry.createDrive(
+            self.drive, of: self.team, wrappedKey: self.wrappedKey, quotaBytes: self.quotaBytes)
         return .driveCreated
     }
 }

@@ -32,7 +32,9 @@ public final class DriveTree {
     var isTyping = false
     /// Whether this entry has deleted an item, in whatever way.
     private var hasDeletions = false
-    private let folders: ChangedFolders
+    /// The changes that the `SpellingIndex` has yet to follow.
+    var spellingChanges: [SpellingIndex.Change] = []
+    let folders: ChangedFolders
     private let grants: GrantCache
     let readers: Readers
     /// The entries that are no longer the newest change of some folder. See `Tables.historyIDs`.
@@ -55,26 +57,6 @@ public final class DriveTree {
         self.readers = Readers(in: name, entry)
     }
 
-    /// Creates a drive's bucket, row and root folder. The name must be unused.
-    static func create(
-        _ name: BucketName, of user: UserName, wrappedKey: [UInt8], quotaBytes: UInt64?,
-        in entry: OpenEntry
-    ) throws(StoreError) {
-        let bucket = Bucket(
-            name: name, version: entry.version, owner: user.owner, created: entry.now,
-            wrappedKey: wrappedKey, isDrive: true)
-        try entry.add(Tables.buckets[name], bucket)
-        entry.invalidate(.bucket(name))
-        var drive = Drive(quotaBytes: quotaBytes)
-        drive.derived.coverage = try entry.view.coverageOfNewDrives()
-        drive.derived.typeCounts = FileTypeCounts()
-        entry.put(Tables.drives[name], drive)
-        try entry.tree(of: name)?.write(
-            Item(
-                .root, in: .none, .root, at: entry.now, by: user, entry.version,
-                .folder(FolderSums())))
-    }
-
     var view: DriveView {
         DriveView(self.entry.view, self.name, self.folders, self.grants, ownedBy: self.owner)
     }
@@ -85,6 +67,7 @@ public final class DriveTree {
     var claims: DriveClaims { DriveClaims(tree: self) }
     var editing: EditingRows { EditingRows(tree: self) }
     var spaceCounter: SpaceCounter { SpaceCounter(tree: self) }
+    var spellings: SpellingIndex { SpellingIndex(tree: self) }
     var locks: DriveLocks { DriveLocks(tree: self) }
     /// The subject of the running command, if it has one.
     var subject: Subject? { self.entry.commandSubject }
@@ -143,6 +126,7 @@ public final class DriveTree {
     func finish() throws(StoreError) {
         try self.allowance.evict(toFit: 0)
         if self.hasDeletions { try SharedCopySweep.schedule(in: self) }
+        try self.spellings.settle()
         self.writeFolders()
         for change in exchange(&self.superseded, with: []).sorted() {
             try self.entry.set(Tables.historyIDs[self.name, change], to: self.entry.now)
@@ -236,6 +220,7 @@ public final class DriveTree {
         self.itemInvalidations.note(item, over: before)
         if before?.isPresent == true, !item.isPresent { self.hasDeletions = true }
         self.spaceCounter.count(item, over: before)
+        self.spellings.note(item, over: before)
         let entry = self.entry
         if self.drive.hasWebhooks, item.isFolder { self.changedFolders.insert(item.number) }
         if let before, item.isFolder, before.change.entry != item.change.entry || !item.isPresent {
@@ -354,8 +339,8 @@ public final class DriveTree {
     ) throws(StoreError) -> [Item] {
         var folders = folders
         for name in names {
-            let made = try self.create(
-                name, in: folders, by: user, .folder(FolderSums(isImplicit: isImplicit)))
+            let sums = self.spellings.sumsOfNewFolder(isImplicit: isImplicit)
+            let made = try self.create(name, in: folders, by: user, .folder(sums))
             folders = made.folders + [made.item]
         }
         return folders

@@ -164,6 +164,8 @@ import Wire
     let isImplicit: Bool
     /// See `ItemQuota`.
     public internal(set) var weight: UInt64 = 0
+    /// Which direct children are in the drive's `SpellingIndex`, if it has one.
+    var spellings: SpellingIndex.Extent = .complete
 
     /// The number of folder levels below this one.
     var height: Int { self.heights.count }

@@ -17,6 +17,26 @@ extension OpenEntry {
         return cache.subject
     }
 
+    /// Creates a drive's bucket, row and root folder. The name must be unused.
+    func createDrive(
+        _ name: BucketName, of user: UserName, wrappedKey: [UInt8], quotaBytes: UInt64?
+    ) throws(StoreError) {
+        let bucket = Bucket(
+            name: name, version: self.version, owner: user.owner, created: self.now,
+            wrappedKey: wrappedKey, isDrive: true)
+        try self.add(Tables.buckets[name], bucket)
+        self.invalidate(.bucket(name))
+        var drive = Drive(quotaBytes: quotaBytes)
+        drive.derived.coverage = try self.view.coverageOfNewDrives()
+        drive.derived.typeCounts = FileTypeCounts()
+        drive.derived.migrations = .ofNewDrive(at: try self.view.clusterVersion())
+        self.put(Tables.drives[name], drive)
+        guard let tree = try self.tree(of: name) else { return }
+        let sums = tree.spellings.sumsOfNewFolder()
+        try tree.write(
+            Item(.root, in: .none, .root, at: self.now, by: user, self.version, .folder(sums)))
+    }
+
     /// Returns a drive's tree, or `nil` if the drive doesn't exist.
     ///
     /// - Throws: `StoreError.aborted` if the command's client has been fenced.

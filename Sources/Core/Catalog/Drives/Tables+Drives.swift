@@ -27,6 +27,12 @@ extension Tables {
 
     static let itemLocations = Table<Key2<InBucket, ItemNumber>, ItemLocation>(
         0x4b, section: 19, paidBy: .each(items), restore: .unchanged)
+    /// See `SpellingIndex`. It moves with its slot instead of being derived from the items, because
+    /// an item's row doesn't tell whether it has an entry.
+    static let spellings = Table<SpellingKey, ItemLocation>(
+        0xf6, section: 81, paidBy: .each(items), restore: .unchanged)
+    /// A folder, and the `Item.spelling` of a child.
+    typealias SpellingKey = Key3<InBucket, ItemNumber, TrailingBytes>
     /// See `ContentIndex`. Newest first, because old copies are more often inside deleted folders.
     static let filesByContent = IndexTable<
         Key3<InBucket, HashBytes, Key2<Descending<UInt64>, ItemNumber>>

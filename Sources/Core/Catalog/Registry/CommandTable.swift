@@ -145,6 +145,7 @@ public enum CommandTable {
         StoreDerived.self,
         CoverDrive.self,
         CoverNewDrives.self,
+        MigrateDrive.self,
         RecordScan.self,
         RequestRescan.self,
         ReleaseFinding.self,

@@ -33,7 +33,7 @@ extension RowSchema: TableRegistry {
         // Drives.
         Tables.editing.kind, Tables.replacedSaves.kind, Tables.retainedSaves.kind,
         Tables.unscannedSaves.kind,
-        Tables.drives.kind, Tables.items.kind, Tables.itemLocations.kind,
+        Tables.drives.kind, Tables.items.kind, Tables.itemLocations.kind, Tables.spellings.kind,
         Tables.filesByContent.kind, Tables.thumbnails.kind, Tables.itemChanges.kind,
         Tables.tombstones.kind, Tables.fileVersions.kind, Tables.trash.kind, Tables.history.kind,
         Tables.historyIDs.kind, Tables.changeTimes.kind, Tables.audit.kind, Tables.locks.kind,

@@ -15,6 +15,7 @@ import Wire
             FingerprintTests.recordCancellation, SharedCopyTests.record, RearrangeTests.sample,
             ChangeItemsTests.sample,
             DerivedTests.store, DerivedTests.coverDrive, SaveTextTests.sample,
+            MigrateDrive(ada.drive, maxRows: 2),
             AdmitVisitor(to: path("a"), in: ada.drive, by: ada),
             CoverNewDrives(with: Coverage(revision: 2, indexesText: true, checksHashes: true)),
             UsageTests.sampleDrives, UsageTests.recordSamples, UsageTests.recordTraffic,

@@ -13,6 +13,7 @@ import Wire
         ClusterVersion.release04.rawValue: [
             "query 155 ", "media-types ", "carried-text ",
             "command 370 ", "command 371 ",
+            "command 410 ", "row 246", "migrated-drive ",
             "command 391 ", "result 233 ",
             "command 260 ", "command 261 ", "job-fields ",
             "command 256 ", "command 257 ", "row 55", "group-version ",
@@ -151,6 +152,7 @@ import Wire
         formats += try Self.extendedFormats()
         formats += Self.refusals.map { Self.format("drive-refusal", $0.encoded) }
         formats += ReadersTests.samples.map { Self.format("readers", $0.encoded) }
+        formats += try MigrationTests.samples().map { Self.format("migrated-drive", $0) }
         formats += try RecordJobTests.extendedSamples().map { Self.format("job-fields", $0) }
         formats += try DerivedTests.extendedSamples().map { Self.format("derived", $0) }
         formats += DerivedTests.carriedTexts.map { Self.format("carried-text", $0) }

@@ -33,10 +33,10 @@ import Testing
         try expectNil(Self.finding(in: Self.group(seed: seed).store.snapshot()))
     }
 
-    /// The tables are those of buckets, chunks, drives, items, their locations, and old versions.
+    /// The tables hold buckets, chunks, drives, items, their locations, old versions and spellings.
     @Test(.ci) func `a scan that skips files or their content is found`() throws {
         let group = try Self.group(seed: 11)
-        let tables: [UInt8] = [0x40, 0x43, 0x49, 0x4a, 0x4b, 0x4d]
+        let tables: [UInt8] = [0x40, 0x43, 0x49, 0x4a, 0x4b, 0x4d, 0xf6]
         let ranges =
             [(CatalogFamilies.heads, KeyRange.all), (CatalogFamilies.manifests, .all)]
             + tables.map { (CatalogFamilies.rows, KeyRange(prefix: [$0])) }

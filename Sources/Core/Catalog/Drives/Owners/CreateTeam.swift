@@ -33,9 +33,9 @@ import Wire
         }
         if let refusal: Outcome = try entry.secrets.refusal(of: self.wrappedKey) { return refusal }
         try entry.set(Team(name: self.name, created: entry.now))
-        try DriveTree.create(
+        try entry.createDrive(
             self.name.drive, of: self.name, wrappedKey: self.wrappedKey,
-            quotaBytes: self.quotaBytes, in: entry)
+            quotaBytes: self.quotaBytes)
         return .teamCreated
     }
 }

@@ -43,9 +43,9 @@ import Wire
             LinkedIdentity(id: $0, signedIn: entry.now, groupsConfirmed: entry.now)
         }
         try entry.set(user)
-        try DriveTree.create(
+        try entry.createDrive(
             self.name.drive, of: self.name, wrappedKey: self.wrappedKey,
-            quotaBytes: self.quotaBytes, in: entry)
+            quotaBytes: self.quotaBytes)
         return .userCreated
     }
 }

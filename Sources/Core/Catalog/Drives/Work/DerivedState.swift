@@ -20,6 +20,7 @@ import Wire
     var moves: HistoryAllowance.Moves?
     /// Whether the drive may have a `SharedCopy`. If not, deletions look for none.
     var hasSharedCopies = false
+    var migrations = MigrationProgress()
 
     mutating func charge(editing bytes: Int64) {
         self.editingBytes = self.editingBytes.adding(bytes)

@@ -107,6 +107,9 @@ struct RowLinks {
         } else if kind === Tables.itemLocations.kind {
             let drive = try Tables.itemLocations.fields(ofKey: row.key).0
             self.name(Tables.items[drive, try ItemLocation(decoding: row.value)])
+        } else if kind === Tables.spellings.kind {
+            let drive = try Tables.spellings.fields(ofKey: row.key).0
+            self.name(Tables.items[drive, try ItemLocation(decoding: row.value)])
         } else if kind === Tables.itemChanges.kind {
             let (drive, _, (_, item)) = try Tables.itemChanges.fields(ofKey: row.key)
             self.name(Tables.itemLocations[drive, item])
@@ -115,6 +118,7 @@ struct RowLinks {
             let item = try Item(decoding: row.value)
             self.name(Tables.drives[drive])
             self.name(Tables.itemLocations[drive, item.number])
+            if let entry = SpellingIndex.Entry(item) { self.name(entry.row(in: drive)) }
             if let file = item.file { self.name(Tables.manifests[drive, file.head.manifest]) }
         } else if kind === Tables.fileVersions.kind {
             let drive = try Tables.fileVersions.fields(ofKey: row.key).0

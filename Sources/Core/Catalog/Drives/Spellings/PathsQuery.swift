@@ -14,20 +14,19 @@ import Wire
 
     public func answer(in drive: DriveView, from view: CatalogView) throws -> ObjectPage {
         let root = try drive.require(ItemPath(), for: self.subject).item
-        var listing = PathListing(drive, self.list)
+        let isIndexed = try drive.row()?.derived.migrations.hasFinished(.spellings) ?? false
+        var listing = PathListing(drive, self.list, isIndexed: isIndexed)
         if self.list.limit > 0 { _ = try listing.visit(root, path: []) }
         return listing.page
     }
 }
 
-/// Walks a drive in the byte order of paths, although folders store their children by folded name.
-///
-/// For example, the children `a/`, `a.txt` and `B` are stored in that order, but S3 lists `B`,
-/// `a.txt`, `a/…`. No cursor gives that order, so each batch keeps the smallest paths that follow
-/// the previous one. A `SpellingScan` skips the rows that can't be among them.
+/// Walks a drive in the byte order of paths. It seeks past whatever can't add to the page.
 private struct PathListing {
     private let drive: DriveView
     private let list: ListObjects
+    /// Whether the drive's `SpellingIndex` is complete.
+    private let isIndexed: Bool
     private var budget: PageBudget
     private(set) var page = ObjectPage()
     private var end: ListStart
@@ -35,13 +34,15 @@ private struct PathListing {
     private var lastCommonPrefix: [UInt8]?
 
     private static let slash = UInt8(ascii: "/")
-    private static let endBytes = [SpellingScan.endByte]
+    /// No UTF-8 contains this byte, so a prefix with it sorts after all texts with that prefix.
+    private static let endBytes: [UInt8] = [0xff]
     /// The ETag of an empty S3 object: the MD5 of zero bytes.
     private static let emptyETag = ObjectETag("d41d8cd98f00b204e9800998ecf8427e")
 
-    init(_ drive: DriveView, _ list: ListObjects) {
+    init(_ drive: DriveView, _ list: ListObjects, isIndexed: Bool) {
         self.drive = drive
         self.list = list
+        self.isIndexed = isIndexed
         self.budget = PageBudget(list.limit, in: drive.view)
         self.end = list.start
     }
@@ -54,17 +55,26 @@ private struct PathListing {
 
     /// Adds a folder's contents to the page. Returns `false` if the page is full.
     mutating func visit(_ folder: Item, path: [UInt8]) throws(StoreError) -> Bool {
-        var last: [UInt8]?
-        var batchCount = self.list.limit + 1
+        let upper = Self.part(of: self.list.prefix + Self.endBytes, in: path) ?? Self.endBytes
+        // A page also reads the child at its start, and one that shows that more follow.
+        var children: any SpelledChildren =
+            self.isIndexed
+            ? IndexedChildren(of: folder.number, in: self.drive)
+            : UnindexedChildren(
+                of: folder.number, in: self.drive, through: upper, count: self.list.limit + 2)
+        var bound: [UInt8] = []
         while true {
-            let children = try self.children(of: folder, path, after: last, maxCount: batchCount)
-            for child in children {
-                guard try self.add(child) else { return false }
-                last = child.path
+            if let lower = Self.part(of: self.lowerBound, in: path), KeyOrder.precedes(bound, lower)
+            {
+                bound = lower
             }
-            guard children.count == batchCount else { return true }
-            // Grow the batch: each one may scan the whole folder, and may add nothing to the page.
-            batchCount = min(8 * batchCount, CatalogLimits.itemPage)
+            guard !KeyOrder.precedes(upper, bound), let item = try children.first(from: bound)
+            else { return true }
+            let child = Child(path: path + item.spelling, item: item)
+            if self.mayList(child.path, isFolder: item.isFolder), try !self.add(child) {
+                return false
+            }
+            bound = item.spelling + [0]
         }
     }
 
@@ -112,7 +122,8 @@ private struct PathListing {
         var probe = PathListing(
             self.drive,
             ListObjects(
-                bucket: self.list.bucket, prefix: common, start: self.list.start, limit: 1))
+                bucket: self.list.bucket, prefix: common, start: self.list.start, limit: 1),
+            isIndexed: self.isIndexed)
         _ = try probe.visit(root, path: [])
         return !probe.page.isEmpty
     }
@@ -124,53 +135,16 @@ private struct PathListing {
         return false
     }
 
-    /// Returns the first `maxCount` children after `last` that may contribute to the page. Memory
-    /// use is bounded by `maxCount`, regardless of the folder's size.
-    private func children(
-        of folder: Item, _ path: [UInt8], after last: [UInt8]?, maxCount: Int
-    ) throws(StoreError) -> [Child] {
-        var scan = SpellingScan(
-            of: folder.number, in: self.drive,
-            from: Self.part(of: self.lowerBound(after: last), in: path) ?? [],
-            through: Self.part(of: self.list.prefix + Self.endBytes, in: path) ?? Self.endBytes)
-        var children: [Child] = []
-        func shorten() {
-            children.sort { $0.path.lexicographicallyPrecedes($1.path) }
-            children.removeLast(max(0, children.count - maxCount))
-        }
-        var (readCount, nextNarrowing) = (0, 0)
-        while let item = try scan.next() {
-            readCount += 1
-            let childPath = path + item.name.utf8 + (item.isFolder ? [Self.slash] : [])
-            if self.mayList(childPath, isFolder: item.isFolder),
-                last.map({ $0.lexicographicallyPrecedes(childPath) }) ?? true,
-                self.lastCommonPrefix.map({ !childPath.starts(with: $0) }) ?? true
-            {
-                children.append(Child(path: childPath, item: item))
-            }
-            // Sorting only when the list has doubled spreads its cost over many children.
-            if children.count > 2 * maxCount { shorten() }
-            // Once the batch is full, only smaller paths than its last can get in. Narrowing the
-            // scan to them folds names, so it too waits until the work has doubled.
-            guard children.count >= maxCount, readCount >= nextNarrowing else { continue }
-            shorten()
-            scan.narrow(through: Array(children[maxCount - 1].path[path.count...]))
-            nextNarrowing = 2 * readCount
-        }
-        shorten()
-        return children
-    }
-
-    /// Returns a path that no file which is still to be listed precedes.
-    private func lowerBound(after last: [UInt8]?) -> [UInt8] {
-        var bounds = [self.list.prefix, last ?? []]
+    /// A path that no file which is still to be listed precedes.
+    private var lowerBound: [UInt8] {
+        var bounds = [self.list.prefix]
         if let lastCommonPrefix { bounds.append(lastCommonPrefix + Self.endBytes) }
         switch self.list.start {
         case .beginning: break
         case .after(let key): bounds.append(key)
         case .afterPrefix(let passed): bounds.append(passed + Self.endBytes)
         }
-        return bounds.max { $0.lexicographicallyPrecedes($1) } ?? []
+        return bounds.max(by: KeyOrder.precedes) ?? []
     }
 
     /// Returns the part of a bound that concerns a folder's children, or `nil` if it lies outside

@@ -1,0 +1,38 @@
+import Catalog
+import OrderedStorage
+import Primitives
+
+/// Migrates the drives that an earlier release has stored: after `upgrade confirm`, and when a slot
+/// move or a restore brings some.
+struct DriveMigrations: LeaderDuty {
+    static let name = "drive migrations"
+    private let lead: LeaderContext
+    private var pass = MigrationPass()
+    private var passStarted: Instant
+
+    private static let period: Duration = .seconds(5)
+    private static let stepPause: Duration = .milliseconds(50)
+    /// A small restore may take the slots and give them back between two steps, unseen by the pass.
+    private static let repeatInterval: Duration = .seconds(3_600)
+
+    init(_ lead: LeaderContext) { (self.lead, self.passStarted) = (lead, lead.now) }
+
+    mutating func defaultPause() -> Duration { Self.period }
+
+    mutating func step() async throws(StoreError) -> Duration? {
+        if self.pass.isFinished, self.lead.now - self.passStarted >= Self.repeatInterval {
+            (self.pass, self.passStarted) = (MigrationPass(), self.lead.now)
+        }
+        let read = try await self.lead.read { [pass] (view) throws(StoreError) in
+            var pass = pass
+            let due = try pass.due(in: view)
+            return (pass, due.map { AnyCommand($0) })
+        }
+        guard let (pass, commands) = read else { return nil }
+        self.pass = pass
+        guard !commands.isEmpty else { return pass.isFinished ? nil : Self.stepPause }
+        // A full disk refuses the commands, and then there is no hurry.
+        let results = await self.lead.propose(commands)
+        return results?.first?.read(as: MigrateDrive.Outcome.self) == nil ? nil : Self.stepPause
+    }
+}
