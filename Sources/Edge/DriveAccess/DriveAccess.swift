@@ -270,18 +270,10 @@ package final class DriveAccess: Sendable {
             ? nil
             : self.requireWritePermission(at: upload.path, in: upload.drive, for: upload.subject)
         defer { self.authority.release(permission) }
-        let outcome: DriveOutcome
-        do {
-            outcome = try await self.store(
-                source, &upload, in: bucket, on: loop, deadline: deadline)
-        } catch AccessError.quotaExceeded { throw DriveRefusal.quotaExceeded }
-        switch outcome {
-        case .itemChanged(let located):
-            return located.maskingName(as: upload.path.names.last)
-        case .driveRefused(let refusal): throw refusal
-        case .bucketReplaced: throw self.objects.buckets.bucketReplaced(bucket)
-        case .chunkMarkedForDeletion: throw self.objects.bodies.lateCommit()
-        }
+        let sender = LiveSubject(upload.subject, self)
+        let written = try await self.write(source, upload, in: bucket, on: loop, deadline: deadline)
+        upload.subject = try await sender.current(deadline: written.deadline)
+        return try await written.commit(as: upload, self.objects, on: loop)
     }
 
     /// Returns a drive's bucket, with its key.
@@ -335,12 +327,12 @@ package final class DriveAccess: Sendable {
         return min(free, .max - replacedBytes) + replacedBytes
     }
 
-    private func store(
-        _ source: any BodySource, _ upload: inout Upload, in bucket: OpenBucket,
+    /// Stores a file's content, without any check of its destination.
+    func write(
+        _ source: any BodySource, _ upload: Upload, in bucket: OpenBucket,
         on loop: any EventLoop, deadline: Instant
-    ) async throws -> DriveOutcome {
+    ) async throws -> WrittenFile {
         let bodies = self.objects.bodies
-        let sender = LiveSubject(upload.subject, self)
         let destination = BodyDestination(
             key: OpenFileUpload.key, bucket: bucket,
             quotaBytes: try await self.quotaBytes(for: upload, deadline: deadline))
@@ -348,43 +340,17 @@ package final class DriveAccess: Sendable {
         (declared.wantsSHA256, declared.wantsMD5) = (true, upload.recordsMD5)
         let indexing = UploadIndexing(self, for: upload.subject)
         let copying = indexing?.copying(source, of: upload)
-        let body = try await bodies.write(
-            copying ?? source, declared, for: destination, on: loop, deadline: deadline)
+        let body: WrittenBody
+        do {
+            body = try await bodies.write(
+                copying ?? source, declared, for: destination, on: loop, deadline: deadline)
+        } catch AccessError.quotaExceeded { throw DriveRefusal.quotaExceeded }
         var file = self.describe(body, attributes: upload.attributes, details: upload.details)
         let written = loop.now
         if let copying { file.text = await indexing?.text(of: file, from: copying, in: bucket) }
         // A wait for the compute lane must not fail a file for the sake of its filter.
         let end = body.commitDeadline + (loop.now - written)
-        let subject = try await sender.current(deadline: end)
-        func put(_ content: FileContent, as upload: Upload) -> PutFile {
-            var put = PutFile(
-                file, content, to: upload.path, in: upload.drive, by: subject,
-                missingFolders: upload.missingFolders, precondition: upload.precondition)
-            put.imported = upload.imported
-            put.conditions = upload.conditions
-            return put
-        }
-        func commit(_ upload: Upload) async throws -> DriveOutcome {
-            switch body.content {
-            case .row(let row):
-                return try await bodies.submit(
-                    referencing: row, in: bucket, on: loop, deadline: end
-                ) { put(.object($0), as: upload) }
-            case .upload(let long):
-                return try await bodies.submit(
-                    put(.upload(long.name.id, revision: long.revision, long.parts), as: upload),
-                    referencing: long, on: loop, deadline: end
-                ) { $0 }
-            }
-        }
-        var outcome = try await commit(upload)
-        while case .driveRefused(let refusal) = outcome, upload.divert(after: refusal) {
-            outcome = try await commit(upload)
-        }
-        if case .driveRefused = outcome, case .upload(let long) = body.content {
-            bodies.abandon(long, on: loop)
-        }
-        return outcome
+        return WrittenFile(file: file, content: body.content, bucket: bucket, deadline: end)
     }
 
     // MARK: Revoking transfers in progress (see `Authorization`)
