@@ -30,6 +30,9 @@ import Wire
         @Tag(2) case copy(CopyFile)
         @Tag(3) case move(MoveItem)
         @Tag(4) case delete(DeleteItem)
+        @Tag(5) case put(PutFile)
+        @Tag(6) case setMetadata(SetFileMetadata)
+        @Tag(7) case setProperties(SetProperties)
 
         public var command: any ItemCommand {
             switch self {
@@ -37,6 +40,9 @@ import Wire
             case .copy(let command): command
             case .move(let command): command
             case .delete(let command): command
+            case .put(let command): command
+            case .setMetadata(let command): command
+            case .setProperties(let command): command
             }
         }
     }

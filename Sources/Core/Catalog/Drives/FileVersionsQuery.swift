@@ -22,9 +22,8 @@ import Wire
     ) throws -> Page<FileVersion, KeySuffix> {
         let target = try drive.require(self.path, for: self.subject, trash: .visible)
         let item = target.item
-        let others =
-            self.includesReaders
-            ? try self.otherReaders(of: target.path.items, in: drive) : nil
+        // Most files of a move have no old version, and so need no readers.
+        var known: [(name: UserName, access: ItemAccess)]?
         let policy = try drive.scanPolicy()
         let prefix = Tables.fileVersions.prefix(self.drive, item.number)
         return try PageBudget(self.limit, in: view).page(at: prefix, after: self.after?.bytes) {
@@ -33,7 +32,9 @@ import Wire
             guard self.includesHidden || version.isReadable(by: self.subject, with: target.access)
             else { return nil }
             version.file.scan = try drive.scanStatus(of: version.file, under: policy)
-            guard let others, version.readers.isEmpty else { return version }
+            guard self.includesReaders, version.readers.isEmpty else { return version }
+            if known == nil { known = try self.otherReaders(of: target.path.items, in: drive) }
+            let others = known ?? []
             let replaced = version.replacedChange
             version.readers =
                 [self.subject.user]

@@ -23,9 +23,9 @@ import Wire
         guard let item = found.item else { throw DriveRefusal.noSuchItem }
         let key = Tables.fileVersions[tree.name, item.number, self.id]
         guard try tree.entry.view.get(key) == nil else { throw DriveRefusal.nameTaken }
-        let needed = tree.drive.historyBytes.adding(Int64(clamping: size))
-        if needed > tree.drive.quotaBytes ?? .max { throw DriveRefusal.trashFull }
-        if tree.drive.historyItems >= tree.drive.maxItems ?? .max { throw DriveRefusal.trashFull }
+        guard tree.drive.admitsImports(count: 1, sizeBytes: size) else {
+            throw DriveRefusal.trashFull
+        }
     }
 
     /// Adds the version, leaving the file's current content unchanged.
@@ -50,5 +50,13 @@ import Wire
         try tree.allowance.add(version, of: item.number)
         try tree.scans.admit(version.file, to: item.number)
         return try tree.report(item, in: found.folders, for: subject, as: nil)
+    }
+}
+
+extension Drive {
+    /// Returns whether so many versions of this total size fit into the history as it is.
+    public func admitsImports(count: Int, sizeBytes: UInt64) -> Bool {
+        self.historyBytes.adding(Int64(clamping: sizeBytes)) <= self.quotaBytes ?? .max
+            && self.historyItems.adding(Int64(count)) <= self.maxItems ?? .max
     }
 }

@@ -86,6 +86,46 @@ import Testing
         try expectEqual(self.names(), ["a", "b", "c"])
     }
 
+    @Test func `a batch stores files, their old versions, and a folder's properties`() throws {
+        try self.world.change(self.world.put(path("a"), size: 4))
+        let query = FileVersionsQuery(of: path("a"), in: ada.drive, for: ada, includesReaders: true)
+        var old = self.world.put(path("d/x"))
+        old.imported = ImportedVersion(unwrap(try self.world.query(query).found)[0], rank: 0)
+        let flag = FileDetails(isOwnerOnly: true)
+        let changes: [ChangeItems.Change] = [
+            .put(self.world.put(path("d/x"), size: 4, createsParents: true, if: .absent)),
+            .put(self.world.put(path("b"), if: .absent)), .put(old), .put(old),
+            .setMetadata(
+                SetFileMetadata(
+                    path("d"), in: ada.drive, by: ada, details: flag, acceptsFolder: true)),
+            .setProperties(SetProperties([7], of: path("d"), in: ada.drive, by: ada)),
+        ]
+        try expectEqual(self.refusals(changes), [nil, .changed, nil, .nameTaken, nil, nil])
+        let versions = FileVersionsQuery(of: path("d/x"), in: ada.drive, for: ada)
+        try expectEqual(self.world.query(versions).found?.items.map(\.file.head.size), [3])
+        let folder = unwrap(try self.world.item(path("d")))
+        expectTrue(folder.isOwnerOnly && folder.properties == [7])
+    }
+
+    @Test func `each move may compare as many readers as it could alone, and the batch ends early`()
+        throws
+    {
+        try self.world.create("crowd/x")
+        let grants = (0..<300).map {
+            SetGrant(.viewer, to: user("user\($0)"), on: path("crowd"), in: ada.drive, by: ada)
+        }
+        _ = try self.world.group.apply(grants.map { self.world.group.command($0) })
+        // Each compares 300 names, so the 66th passes the 20,000 steps of one command.
+        let moves = try (0..<70).map { index -> ChangeItems.Change in
+            try self.world.create("\(index)/x")
+            return .move(
+                MoveItem(
+                    path("\(index)/x"), to: path("crowd/\(index)"), in: ada.drive, by: ada,
+                    readers: .same))
+        }
+        try expectEqual(self.refusals(moves), Array(repeating: .readersAdded, count: 66))
+    }
+
     @Test func `only a batch of deletions is accepted on a full disk`() {
         expectTrue(Self.sample.grows)
         expectTrue(!ChangeItems([.delete(self.world.delete(path("a")))], in: ada.drive).grows)
