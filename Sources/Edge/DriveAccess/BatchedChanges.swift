@@ -13,8 +13,8 @@ struct BatchedChanges: Sendable {
     let drives: DriveAccess
     let deadline: Instant
 
-    /// Returns each item's new state or its error, in the order of the changes.
-    func submit(_ changes: [ChangeItems.Change]) async -> [Result<LocatedItem, any Error>] {
+    /// Returns each change's outcome or error, in order.
+    func submit(_ changes: [ChangeItems.Change]) async -> [Result<DriveOutcome, any Error>] {
         let byDrive = Dictionary(grouping: changes.indices) { changes[$0].command.drive }
             .sorted { $0.key < $1.key }
         let results = await byDrive.concurrentMap(limit: DriveAccess.maxCalls) { drive, indices in
@@ -26,8 +26,8 @@ struct BatchedChanges: Sendable {
 
     private func submit(
         _ changes: [ChangeItems.Change], in drive: BucketName
-    ) async -> [Result<LocatedItem, any Error>] {
-        var results: [Result<LocatedItem, any Error>] = []
+    ) async -> [Result<DriveOutcome, any Error>] {
+        var results: [Result<DriveOutcome, any Error>] = []
         while results.count < changes.count {
             var sizeBytes = 0
             let batch = changes[results.count...].prefix(CatalogLimits.filesPerCommand).prefix {
@@ -38,7 +38,7 @@ struct BatchedChanges: Sendable {
             do {
                 let command = ChangeItems(Array(batch), in: drive)
                 if let outcomes = try await self.outcomes(of: command) {
-                    results += outcomes.map { outcome in Result { try outcome.changedItem() } }
+                    results += outcomes.map { .success($0) }
                 } else {
                     results += await batch.concurrentResults(limit: DriveAccess.maxCalls) {
                         change in
@@ -69,8 +69,8 @@ struct BatchedChanges: Sendable {
         } catch AccessError.exceedsLimit { return nil }
     }
 
-    private func submit(alone command: some ItemCommand) async throws -> LocatedItem {
-        try await self.drives.change(command, deadline: self.deadline)
+    private func submit(alone command: some ItemCommand) async throws -> DriveOutcome {
+        try await self.drives.submit(command, deadline: self.deadline)
     }
 }
 

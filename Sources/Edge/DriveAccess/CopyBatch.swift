@@ -3,32 +3,32 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Copies many of a job's items with one command, and with no query for each.
+/// Copies a batch of a job's files, with commands and queries that all of them share.
 ///
-/// It takes only the plain cases, and reports no errors. An item for which it returns no copy is
-/// left to `CopyJob`, which copies it alone, and so has the only rules for taken names, old
-/// versions, virus scans and failures. That second attempt is safe even if the batch's command was
-/// applied and only its response was lost: the job then meets its own copy, as a resumed one does.
+/// A name that is taken may be the job's own work: another edge has copied the file before it
+/// crashed, or this one has copied a file that had the path earlier. Anything else is a conflict.
 ///
-/// Invariants of a file for which it returns a copy, which let a move delete the original:
-///
-/// - This batch's command has created the copy. A file that was there already doesn't count, even
-///   if it is equal, since it is somebody else's to delete.
-/// - For a move, the copy has the content of the given `Item.change`, and the original had no old
-///   version that the user can read.
-///
-/// For example, ada moves a.txt, b.txt, c.txt and video.mp4 to a team. b.txt has an old version,
-/// and the team has a c.txt. The batch reads a.txt and c.txt, and returns a copy for a.txt only.
+/// For example, ada moves a.txt, b.txt and c.txt to a team, and the job is resumed. The team has an
+/// a.txt with the job's mark and the same bytes, which counts as the copy. Its c.txt is equal too,
+/// but has no mark, so that file fails. b.txt is stored, and then a.txt and b.txt get their old
+/// versions.
 struct CopyBatch: Sendable {
-    /// An item, and the path of its copy.
-    typealias Entry = (item: Item, place: ItemPath)
+    struct Entry: Sendable {
+        let item: Item
+        let place: ItemPath
+        /// Whether the file has got its path during the job. It then replaces what the job has
+        /// copied there, or saving a document by renaming would fail the job.
+        var hasMoved = false
+        fileprivate(set) var precondition = ItemPrecondition.absent
+    }
 
-    /// The size up to which a file for another drive is read into memory.
-    private static let maxFileBytes: UInt64 = 64 << 10
-    /// The content that is in memory at once.
-    private static let maxBytes: UInt64 = 1 << 20
-    /// The number of files that are read at once, of those that need a reader of their own.
-    private static let maxReaders = 8
+    /// What has become of a file.
+    struct End: Sendable {
+        /// The copy, if there is one, even if it lacks old versions.
+        let created: ItemNumber?
+        /// The copy if it is complete, so that a move may delete the original.
+        let result: Result<ItemNumber, any Error>
+    }
 
     let job: DriveJob
     /// Bound to the job's credential.
@@ -36,137 +36,90 @@ struct CopyBatch: Sendable {
     let user: LiveSubject
     let loop: any EventLoop
 
-    private var sharesChunks: Bool {
-        self.job.source.drive == self.job.target.drive && !self.job.isMove
+    private var sharesChunks: Bool { self.job.source.drive == self.job.target.drive }
+
+    private var transfer: ContentTransfer {
+        ContentTransfer(
+            source: self.job.source.drive, target: self.job.target.drive, isMove: self.job.isMove,
+            createsParents: true, drives: self.drives, user: self.user, loop: self.loop)
     }
 
-    /// Returns whether an item may be copied in a batch. A folder is created without its contents.
-    func takes(_ item: Item) -> Bool {
-        if item.isFolder { return !item.isOwnerOnly && item.properties.isEmpty }
-        return self.sharesChunks || item.bytes <= Self.maxFileBytes
+    /// Divides files into batches for `copy`.
+    func split<Element>(_ files: [Element], item: (Element) -> Item) -> [[Element]] {
+        ContentTransfer.batches(of: files) { self.sharesChunks ? 0 : item($0).bytes }
     }
 
-    /// Copies either folders or files, which must have different paths.
-    ///
-    /// - Parameter entries: At most `CatalogLimits.filesPerCommand`.
-    /// - Returns: Each item's copy, or `nil` if it must be copied alone.
-    func copy(_ entries: [Entry]) async -> [ItemNumber?] {
-        var copies = [ItemNumber?](repeating: nil, count: entries.count)
-        var rest = entries.indices.filter { self.takes(entries[$0].item) }[...]
-        guard rest.count > 1 else { return copies }
-        let needsContent = !self.sharesChunks && !rest.contains { entries[$0].item.isFolder }
-        while !rest.isEmpty {
-            var sizeBytes: UInt64 = 0
-            let indices = rest.prefix { index in
-                if needsContent { sizeBytes += entries[index].item.bytes }
-                return sizeBytes <= Self.maxBytes
+    /// Copies a batch of files, which must have different paths.
+    func copy(_ entries: [Entry]) async -> [End] {
+        var copies = await self.store(entries)
+        let taken = copies.indices.filter { copies[$0].failure as? DriveRefusal == .changed }
+        let resolved = await self.resolveConflicts(of: taken.map { entries[$0] })
+        for (index, copy) in zip(taken, resolved) { copies[index] = copy }
+        var results = copies
+        if self.job.isMove {
+            let pairs = zip(entries, copies).map { entry, copy in
+                copy.map { number -> ContentTransfer.Pair in (entry.item.number, number) }
             }
-            rest = rest.dropFirst(indices.count)
-            let round = indices.map { entries[$0] }
-            let created: [ItemNumber?]
-            do {
-                created = try await needsContent ? self.transfer(round) : self.create(round)
-            } catch { break }
-            for (index, copy) in zip(indices, created) { copies[index] = copy }
-            // The drive may be full, or the job ended. Copying one file alone finds that out.
-            if created.allSatisfy({ $0 == nil }) { break }
+            results = await pairs.continuing(self.transfer.copyVersions)
         }
-        return copies
+        return zip(copies, results).map { copy, result in
+            guard case .success(let number) = copy else { return End(created: nil, result: result) }
+            return End(created: number, result: result)
+        }
     }
 
-    /// Creates folders, or copies that share their originals' chunks.
-    private func create(_ entries: [Entry]) async throws -> [ItemNumber?] {
+    private func store(_ entries: [Entry]) async -> [Result<ItemNumber, any Error>] {
+        let copies: [Result<LocatedItem, any Error>]
+        if self.sharesChunks {
+            copies = await entries.map { .success($0) }.continuing(self.shareChunks)
+        } else {
+            copies = await self.transfer.run(
+                entries.map {
+                    ContentTransfer.File(
+                        number: $0.item.number, sizeBytes: $0.item.bytes, place: $0.place,
+                        precondition: $0.precondition)
+                })
+        }
+        return copies.map { $0.map(\.item.number) }
+    }
+
+    private func shareChunks(of entries: [Entry]) async throws -> [Result<LocatedItem, any Error>] {
         let subject = try await self.user.current(deadline: self.drives.stepDeadline)
-        let drive = self.job.target.drive
-        let changes = entries.map { item, place -> ChangeItems.Change in
-            if item.isFolder {
-                return .createFolder(
-                    CreateFolder(place, in: drive, by: subject, createsParents: true))
-            }
-            invariant(self.sharesChunks, "an item's number means nothing in another drive")
-            return .copy(
+        let changes = entries.map { entry -> ChangeItems.Change in
+            .copy(
                 CopyFile(
-                    ItemPath(from: item.number), to: place, in: drive, by: subject,
-                    missingFolders: .created, precondition: .absent))
+                    ItemPath(from: entry.item.number), to: entry.place, in: self.job.target.drive,
+                    by: subject, missingFolders: .created, precondition: entry.precondition))
         }
-        return await self.drives.change(all: changes, deadline: self.drives.stepDeadline).map {
-            if case .success(let copy) = $0 { copy.item.number } else { nil }
-        }
+        return await self.drives.change(all: changes, deadline: self.drives.stepDeadline)
     }
 
-    /// Reads small files, and stores them in the other drive as a batch of uploads is stored.
-    private func transfer(_ entries: [Entry]) async throws -> [ItemNumber?] {
-        var subject = try await self.user.current(deadline: self.drives.stepDeadline)
-        let sources = await self.sources(among: entries.map(\.item), for: subject)
-        let permission = ReadPermission(
-            toRead: sources.map { ContentsQuery.File($0.item.number, reading: $0.object) },
-            in: self.job.source.drive, for: subject, self.drives, ending: .readers, on: self.loop)
-        let contents = try await self.read(sources.map(\.object), under: permission)
-        var (indices, files) = ([Int](), [FileBatch.File]())
-        for case (let source, .success(let bytes)) in zip(sources, contents) {
-            let head = source.object.head
-            guard let details = source.item.file?.details, bytes.count == head.size else {
+    /// Returns the copies of files whose names are taken.
+    private func resolveConflicts(of entries: [Entry]) async -> [Result<ItemNumber, any Error>] {
+        let found = await entries.map { .success($0) }.continuing { (entries: [Entry]) in
+            let subject = try await self.user.current(deadline: self.drives.stepDeadline)
+            let queries = entries.map {
+                ItemQuery($0.place, in: self.job.target.drive, for: subject)
+            }
+            return await self.drives.query(all: queries, deadline: self.drives.stepDeadline)
+        }
+        var results = found.map { $0.map(\.item.number) }
+        var replacements: [(index: Int, entry: Entry)] = []
+        for case (let index, .success(let present)) in found.enumerated() {
+            var entry = entries[index]
+            guard let file = present.item.file, let wanted = entry.item.file,
+                !self.job.isMarked || present.item.job?.id == self.job.id
+            else {
+                results[index] = .failure(DriveRefusal.nameTaken)
                 continue
             }
-            var file = FileBatch.File(bytes, to: entries[source.index].place)
-            (file.attributes, file.details, file.precondition) = (head.attributes, details, .absent)
-            if !self.job.isMove { file.details.author = nil }
-            (file.declared.wantsSHA256, file.declared.wantsMD5) = (true, !head.etag.isFromSHA256)
-            indices.append(source.index)
-            files.append(file)
+            if file.hasBytes(of: wanted) { continue }
+            results[index] = .failure(DriveRefusal.nameTaken)
+            entry.precondition = .revision(present.item.revision)
+            if entry.hasMoved { replacements.append((index, entry)) }
         }
-        // Slow disks may have taken long, and the user may have lost access meanwhile.
-        try await permission.validate()
-        subject = try await self.user.current(deadline: self.drives.stepDeadline)
-        let outcomes = await self.drives.store(
-            files, in: self.job.target.drive, by: subject, on: self.loop,
-            deadline: self.drives.stepDeadline)
-        var copies = [ItemNumber?](repeating: nil, count: entries.count)
-        for case (let index, .success(.stored(let stored, _))) in zip(indices, outcomes) {
-            copies[index] = stored.number
-        }
-        return copies
-    }
-
-    private typealias Source = (index: Int, item: Item, object: FoundObject)
-
-    /// Looks up the content of the files that are unchanged, can be read at once, and have no old
-    /// versions to move. They were listed earlier, perhaps hours ago.
-    private func sources(among files: [Item], for subject: Subject) async -> [Source] {
-        let (drive, deadline) = (self.job.source.drive, self.drives.stepDeadline)
-        let lookups = files.map {
-            ItemQuery(ItemPath(from: $0.number), in: drive, for: subject, withManifest: true)
-        }
-        let answers = await self.drives.query(all: lookups, deadline: deadline)
-        let verdicts = VerdictWait(in: drive, for: subject, self.drives, by: deadline)
-        var sources: [Source] = []
-        for case (let index, .success(let found)) in answers.enumerated() {
-            guard let object = found.object, found.located.isPresent,
-                found.item.change == files[index].change, verdicts.allowsReading(found)
-            else { continue }
-            sources.append((index, found.item, object))
-        }
-        guard self.job.isMove else { return sources }
-        // A version that is added later is a change, which keeps the original in place.
-        let queries = sources.map {
-            FileVersionsQuery(of: ItemPath(from: $0.item.number), in: drive, for: subject, limit: 1)
-        }
-        let pages = await self.drives.query(all: queries, deadline: deadline)
-        return zip(sources, pages).compactMap { source, page in
-            guard case .success(let page) = page else { return nil }
-            return page.items.isEmpty && page.next == nil ? source : nil
-        }
-    }
-
-    private func read(
-        _ objects: [FoundObject], under permission: ReadPermission
-    ) async throws -> [Result<[UInt8], any Error>] {
-        let known = try await permission.read(small: objects)
-        let others: [FoundObject] = zip(objects, known).filter { $0.1 == nil }.map { $0.0 }
-        var rest = await others.concurrentResults(limit: Self.maxReaders) {
-            (object) async throws -> [UInt8] in
-            try await permission.open(object).collect(0..<object.head.size)
-        }[...]
-        return known.map { $0 ?? rest.removeFirst() }
+        let replaced = await self.store(replacements.map(\.entry))
+        for (replacement, copy) in zip(replacements, replaced) { results[replacement.index] = copy }
+        return results
     }
 }

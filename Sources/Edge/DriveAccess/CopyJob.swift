@@ -9,14 +9,14 @@ import Primitives
 /// a job of its own. A part that fails is cleaned up, and those that are done stay done. The job
 /// goes on after a failure that concerns only that part, such as a name that is taken.
 ///
-/// Items are first offered to a `CopyBatch`, 128 at a time. What that leaves is copied one by one.
+/// Files go through each step in a `CopyBatch`, whether they are selected, in a folder, or alone.
 ///
 /// For example, ada moves 120 photos to a team, whose drive is full after 57. Those are in the
 /// team's drive and in her trash, and the job's error names the 58th. If its edge had crashed
 /// instead, another would go on with `DriveJob.remaining`, and know by their `JobMark` the copies
 /// that the first has made since it last wrote the record.
 struct CopyJob: Sendable {
-    /// The number of files that are copied concurrently, if each goes alone.
+    /// The number of items that are deleted or cleaned up concurrently, if each goes alone.
     static let maxConcurrency = 8
 
     private let record: JobRecord
@@ -44,20 +44,23 @@ struct CopyJob: Sendable {
         /// The sentences for the user.
         let text: String
 
-        /// Whether the other parts would fail too.
-        var isFatal: Bool {
-            if let denial = self.error as? Denial {
-                if case .quarantined = denial.rule { return false }
-                return true
-            }
-            guard let refusal = self.error as? DriveRefusal else { return true }
-            return [.quotaExceeded, .trashFull, .tooManyFiles, .changeQuotaExceeded]
-                .contains(refusal)
-        }
+        var isFatal: Bool { CopyJob.isFatal(self.error) }
     }
 
     /// How a selected item has ended.
     private typealias PartEnd = (number: ItemNumber, failure: Failure?)
+    /// A source, as a job of its own and as it was just found.
+    private typealias Part = (job: DriveJob, item: Item)
+
+    /// Returns whether the other items would fail too.
+    static func isFatal(_ error: any Error) -> Bool {
+        if let denial = error as? Denial {
+            if case .quarantined = denial.rule { return false }
+            return true
+        }
+        guard let refusal = error as? DriveRefusal else { return true }
+        return [.quotaExceeded, .trashFull, .tooManyFiles, .changeQuotaExceeded].contains(refusal)
+    }
 
     init(_ record: JobRecord, _ drives: DriveAccess, for subject: Subject, on loop: any EventLoop) {
         var subject = subject
@@ -108,16 +111,17 @@ struct CopyJob: Sendable {
             let failures = ends.compactMap(\.failure)
             reported = failures.first(where: \.isFatal) ?? reported ?? failures.first
         }
-        for numbers in job.remaining.batches(of: CatalogLimits.filesPerCommand)
-        where reported?.isFatal != true {
-            let files = await self.auditedFiles(forBatchAmong: numbers, of: job)
-            let ends = await self.run(together: files, of: job)
+        var waiting = job.remaining.batches(of: CatalogLimits.filesPerCommand)
+        while reported?.isFatal != true, !waiting.isEmpty {
+            let (items, ends) = await self.find(waiting.removeFirst(), of: job)
             note(ends)
-            let (audited, ended) = (Set(files.map(\.number)), Set(ends.map(\.number)))
-            for group in numbers.filter({ !ended.contains($0) }).batches(of: Self.maxConcurrency)
-            where reported?.isFatal != true {
-                note(await self.run(each: group, of: job, audited: audited))
-            }
+            let groups =
+                self.batch(of: job).split(items.filter { !$0.isFolder }) { $0 }
+                + items.filter(\.isFolder).map { [$0] }
+            guard let first = groups.first, reported?.isFatal != true else { continue }
+            // The others are looked up again in their turn, which may be hours later.
+            waiting.insert(contentsOf: groups.dropFirst().map { $0.map(\.number) }, at: 0)
+            note(await self.run(selected: first, of: job))
         }
         guard let reported else {
             // An edge that has stopped may not have recorded its last items.
@@ -130,105 +134,55 @@ struct CopyJob: Sendable {
         return .failure(Failure(error: reported.error, text: "\(count). \(reported.text)"))
     }
 
-    /// Returns the selected files that a batch may take, and audits that they leave their drive.
-    private func auditedFiles(forBatchAmong numbers: [ItemNumber], of job: DriveJob) async -> [Item]
-    {
-        let drive: DriveHandle
-        // The error comes again when the first item is looked up alone.
-        do { drive = try await self.drive(job.source.drive) } catch { return [] }
-        let queries = numbers.map {
-            ItemQuery(ItemPath(from: $0), in: drive.name, for: drive.subject)
-        }
-        let answers = await self.drives.query(all: queries, deadline: self.drives.stepDeadline)
-        var files: [Item] = []
-        for case .success(let found) in answers
-        where found.located.isPresent && !found.item.isFolder {
-            if self.batch(of: job).takes(found.item) { files.append(found.item) }
-        }
-        if job.isMove, files.count > 1 { files = await drive.removable(among: files) }
-        guard files.count > 1 else { return [] }
-        if drive.name != job.target.drive {
-            self.drives.reads.noteCopy(of: files, in: drive.name, by: drive.subject, on: self.loop)
-        }
-        return files
-    }
-
-    /// Takes files through the steps of `run` together. Those that a batch doesn't copy get no end.
-    private func run(together files: [Item], of job: DriveJob) async -> [PartEnd] {
-        let copies = await self.batch(of: job).copy(
-            files.map { ($0, ItemPath(from: job.target.number, [$0.name])) })
-        let copied = zip(files, copies).filter { $0.1 != nil }
-        let originals = copied.map { $0.0 }
-        guard !originals.isEmpty else { return [] }
-        var (errors, isReported) = ([(any Error)?](repeating: nil, count: copied.count), false)
-        do {
-            try await self.report(originals)
-            isReported = true
-            if job.isMove {
-                errors = await self.drives.deleteMoved(
-                    files: originals, in: job.source.drive, by: try await self.current())
+    /// Looks up selected items. Returns those that are still to be done, and the others' ends.
+    private func find(_ numbers: [ItemNumber], of job: DriveJob) async -> ([Item], [PartEnd]) {
+        let answers = await numbers.map { .success($0) }.continuing { (numbers: [ItemNumber]) in
+            let subject = try await self.current()
+            let queries = numbers.map {
+                ItemQuery(ItemPath(from: $0), in: job.source.drive, for: subject)
             }
-        } catch { errors = originals.map { _ in error } }
-        let inDoubt = errors.count { $0 != nil && !($0 is DriveRefusal || $0 is Denial) }
-        return await zip(copied, errors).concurrentMap(limit: Self.maxConcurrency) {
-            [isReported] (copied, error) -> PartEnd in
-            let (file, copy) = copied
-            guard let error else { return (file.number, nil) }
-            // A denied deletion wasn't applied, so a canceled move leaves no batch in the target.
-            let isCopied = isReported && !(error is Denial)
-            let progress = Progress(created: copy, isCopied: isCopied, othersInDoubt: inDoubt - 1)
-            let part = Self.part(for: file, of: job)
-            let failure = await self.fail(part, with: error, after: progress)
-            return (file.number, failure)
+            return await self.drives.query(all: queries, deadline: self.drives.stepDeadline)
         }
-    }
-
-    /// Runs selected items concurrently, each by itself.
-    ///
-    /// - Parameter audited: The items whose copy is in the audit log already.
-    private func run(
-        each numbers: [ItemNumber], of job: DriveJob, audited: Set<ItemNumber>
-    ) async -> [PartEnd] {
-        var ends: [PartEnd] = []
-        var (files, folders) = ([DriveJob](), [DriveJob]())
-        let found = await numbers.concurrentResults {
-            try await self.source($0, of: job, isAudited: audited.contains($0))
-        }
-        for (number, result) in zip(numbers, found) {
-            switch result {
-            case .success(nil): ends.append((number, nil))
-            case .success(let item?):
-                let part = Self.part(for: item, of: job)
-                if item.isFolder { folders.append(part) } else { files.append(part) }
-            case .failure(let error):
-                ends.append((number, Failure(error: error, text: DriveJobs.reason(error))))
+        var (items, ends) = ([Item](), [PartEnd]())
+        for (number, answer) in zip(numbers, answers) {
+            switch answer {
+            case .success(let found) where found.located.isPresent: items.append(found.item)
+            // The previous edge has moved it.
+            case .success where job.isMove && self.record.isResumed: ends.append((number, nil))
+            case .success: ends.append(Self.end(of: number, with: DriveRefusal.noSuchItem))
+            case .failure(let error): ends.append(Self.end(of: number, with: error))
             }
         }
-        // A folder copies its own files concurrently.
-        for (parts, limit) in [(files, Self.maxConcurrency), (folders, 1)] {
-            let results = await parts.concurrentMap(limit: limit) { await self.run($0) }
-            for (part, result) in zip(parts, results) {
-                var failure: Failure?
-                if case .failure(let reason) = result { failure = reason }
-                ends.append((part.source.number, failure))
-            }
-        }
-        return ends
+        return (items, ends)
     }
 
-    /// Returns a selected item, or `nil` if the previous edge has moved it.
-    private func source(
-        _ number: ItemNumber, of job: DriveJob, isAudited: Bool
-    ) async throws -> Item? {
-        let drive = try await self.drive(job.source.drive)
-        let source = try await drive.find(ItemPath(from: number)).located
-        if !source.isPresent, job.isMove, self.record.isResumed { return nil }
-        if job.isMove { try await drive.checkRemoval(of: source.item) }
-        if drive.name != job.target.drive, !isAudited {
-            self.drives.reads.noteCopy(
-                of: [source.item], in: drive.name, by: drive.subject, on: self.loop)
+    /// Copies or moves a batch of selected files, or one folder.
+    private func run(selected items: [Item], of job: DriveJob) async -> [PartEnd] {
+        let allowed = await items.map { .success($0) }.continuing { (items: [Item]) in
+            let drive = try await self.drive(job.source.drive)
+            let checked =
+                job.isMove ? await drive.checkRemoval(all: items) : items.map { .success($0) }
+            guard drive.name != job.target.drive else { return checked }
+            return await checked.continuing { items in
+                self.drives.reads.noteCopy(
+                    of: items, in: drive.name, by: drive.subject, on: self.loop)
+                return items.map { .success($0) }
+            }
         }
-        return source.item
+        var (parts, ends) = ([Part](), [PartEnd]())
+        for (item, result) in zip(items, allowed) {
+            if let error = result.failure {
+                ends.append(Self.end(of: item.number, with: error))
+            } else {
+                parts.append((Self.part(for: item, of: job), item))
+            }
+        }
+        return ends + zip(parts, await self.run(parts)).map { ($0.item.number, $1.failure) }
+    }
+
+    /// Returns the end of an item of which nothing was copied.
+    private static func end(of number: ItemNumber, with error: any Error) -> PartEnd {
+        (number, Failure(error: error, text: DriveJobs.reason(error)))
     }
 
     private static func part(for item: Item, of job: DriveJob) -> DriveJob {
@@ -240,12 +194,68 @@ struct CopyJob: Sendable {
         return part
     }
 
-    // MARK: One source
+    // MARK: Sources
 
     private func run(_ job: DriveJob) async -> Result<ItemNumber, Failure> {
+        do {
+            // A job that release 0.2.0 has stored may have deleted its source, but not yet revoked
+            // its links.
+            if self.record.isResumed, job.isMove, !job.isMarked {
+                try await self.drives.revokeLinks(
+                    belowMoved: job.source, by: try await self.current())
+            }
+            let source = try await self.drive(job.source.drive)
+                .find(ItemPath(from: job.source.number)).located
+            // A repeated request may have finished the move, so its folders must not be created
+            // again.
+            guard source.isPresent else { throw DriveRefusal.noSuchItem }
+            return await self.run([(job, source.item)])[0]
+        } catch { return .failure(await self.fail(job, with: error, after: Progress())) }
+    }
+
+    /// Copies a batch of files or one folder, and then deletes the originals of a move.
+    private func run(_ parts: [Part]) async -> [Result<ItemNumber, Failure>] {
+        guard let first = parts.first else { return [] }
+        if first.item.isFolder { return [await self.run(first.job, folder: first.item)] }
+        let ends = await self.batch(of: first.job).copy(
+            parts.map { CopyBatch.Entry(item: $0.item, place: Self.place(of: $0.job)) })
+        let copied = await zip(parts, ends).map { part, end in end.result.map { _ in part } }
+            .continuing { parts in
+                try await self.report(parts.map(\.item))
+                return parts.map { .success($0) }
+            }
+        let done = await copied.continuing { parts -> [Result<Void, any Error>] in
+            guard first.job.isMove else { return parts.map { _ in .success(()) } }
+            return await self.drives.deleteMoved(
+                all: parts.map { ($0.item, $0.job.sourceChange) }, in: first.job.source.drive,
+                by: try await self.current(), isMoved: first.job.isMarked)
+        }
+        // A denied deletion wasn't applied, so a canceled move leaves no batch in the target.
+        let inDoubt = zip(copied, done).map { copied, done -> Bool in
+            guard copied.failure == nil, let error = done.failure else { return false }
+            return !(error is DriveRefusal || error is Denial)
+        }
+        let others = inDoubt.count { $0 } - 1
+        return await parts.indices.concurrentMap(limit: Self.maxConcurrency) { index in
+            do {
+                try done[index].get()
+                return .success(try ends[index].result.get())
+            } catch {
+                let progress = Progress(
+                    created: ends[index].created, isCopied: inDoubt[index], othersInDoubt: others)
+                return .failure(await self.fail(parts[index].job, with: error, after: progress))
+            }
+        }
+    }
+
+    private static func place(of job: DriveJob) -> ItemPath {
+        ItemPath(from: job.target.number, [job.name])
+    }
+
+    private func run(_ job: DriveJob, folder: Item) async -> Result<ItemNumber, Failure> {
         var progress = Progress()
         do {
-            let copy = try await self.copy(job, &progress)
+            let copy = try await self.copy(job, folder: folder, &progress)
             if let verdict = progress.skipped.first?.verdict {
                 let text = await self.finish(job, without: progress.skipped)
                 return .failure(Failure(error: Denial.partial(.quarantined(verdict)), text: text))
@@ -305,25 +315,12 @@ struct CopyJob: Sendable {
         } catch { return copy.remainder }
     }
 
-    private func copy(_ job: DriveJob, _ progress: inout Progress) async throws -> ItemNumber {
-        let (place, isResumed) = (
-            ItemPath(from: job.target.number, [job.name]), self.record.isResumed
-        )
-        // A job that release 0.2.0 has stored may have deleted its source, but not yet revoked its
-        // links.
-        if isResumed, job.isMove, !job.isMarked {
-            try await self.drives.revokeLinks(belowMoved: job.source, by: try await self.current())
-        }
-        let source = try await self.drive(job.source.drive).find(ItemPath(from: job.source.number))
-        // A repeated request may have finished the move, so its folders must not be created again.
-        guard source.located.isPresent else { throw DriveRefusal.noSuchItem }
-        guard source.item.isFolder else {
-            let copy = try await self.copy(job, source.item, to: place)
-            progress.created = copy
-            try await self.moveVersions(of: source.item, to: copy, job)
-            try await self.report([source.item])
-            return copy
-        }
+    // MARK: Folders
+
+    private func copy(
+        _ job: DriveJob, folder source: Item, _ progress: inout Progress
+    ) async throws -> ItemNumber {
+        let (place, isResumed) = (Self.place(of: job), self.record.isResumed)
         // An existing folder can be ours only if this job was resumed from another edge. The client
         // may also have repeated its request after the crash, and be working in a new one.
         if isResumed, job.isMarked {
@@ -334,10 +331,10 @@ struct CopyJob: Sendable {
                 // The previous edge didn't get that far.
             }
         }
-        let folder = try await self.createFolder(
-            job, like: source.item, at: place, mayExist: isResumed)
+        let folder = try await self.createFolders([(source, place)], job, mayExist: isResumed)[0]
+            .get()
         if !isResumed { progress.created = folder }
-        try await self.report([source.item])
+        try await self.report([source])
         try await self.copyContents(into: folder, job, &progress)
         return folder
     }
@@ -381,107 +378,47 @@ struct CopyJob: Sendable {
         _ progress: inout Progress
     ) async throws {
         // Folders come first, so that an owner-only one has its flag before it has files.
-        let kinds = [entries.filter(\.item.isFolder), entries.filter { !$0.item.isFolder }]
-        for group in kinds.flatMap({ $0.batches(of: CatalogLimits.filesPerCommand) }) {
-            let copies = await self.batch(of: job)
-                .copy(group.map { ($0.item, $0.place(below: folder)) })
-            try await self.report(zip(group, copies).filter { $0.1 != nil }.map { $0.0.item })
-            let rest = zip(group, copies).filter { $0.1 == nil }.map { $0.0 }
-            try await self.copy(each: rest, into: folder, job, &progress)
+        for group in entries.filter(\.item.isFolder).batches(of: CatalogLimits.filesPerCommand) {
+            let results = try await self.createFolders(
+                group.map { ($0.item, $0.place(below: folder)) }, job, mayExist: true)
+            try await self.note(results, of: group, &progress)
+        }
+        let batch = self.batch(of: job)
+        for group in batch.split(entries.filter { !$0.item.isFolder }, item: \.item) {
+            let ends = await batch.copy(
+                group.map {
+                    CopyBatch.Entry(
+                        item: $0.item, place: $0.place(below: folder), hasMoved: $0.hasMoved)
+                })
+            try await self.note(ends.map(\.result), of: group, &progress)
         }
     }
 
-    /// Copies entries concurrently, each by itself, until one fails.
-    private func copy(
-        each entries: [DriveWalk.Entry], into folder: ItemNumber, _ job: DriveJob,
+    /// Counts what a batch has copied or skipped, and throws its first other error.
+    private func note(
+        _ results: [Result<ItemNumber, any Error>], of entries: [DriveWalk.Entry],
         _ progress: inout Progress
     ) async throws {
-        var results: [(place: Int, result: Result<Void, any Error>)] = []
-        var failure: (place: Int, error: any Error)?
-        func take(_ ended: (Int, Result<Void, any Error>)) {
-            results.append(ended)
-            guard case .failure(let error) = ended.1 else { return }
-            if case .quarantined? = error as? Denial { return }
-            failure = failure ?? (ended.0, error)
-        }
-        await withTaskGroup(of: (Int, Result<Void, any Error>).self) { group in
-            for (place, entry) in entries.enumerated() where failure == nil {
-                if place >= Self.maxConcurrency, let result = await group.next() { take(result) }
-                group.addTask {
-                    let result = await self.copy(entry, into: folder, job)
-                    return (place, result)
-                }
-            }
-            while let result = await group.next() { take(result) }
-        }
         var copied: [Item] = []
-        for (place, result) in results {
+        var failure: (name: ItemName, error: any Error)?
+        for (entry, result) in zip(entries, results) {
             switch result {
-            case .success: copied.append(entries[place].item)
-            case .failure(let error):
-                guard case .quarantined(let verdict)? = error as? Denial else { continue }
-                try progress.skipped.add(entries[place], verdict)
+            case .success: copied.append(entry.item)
+            case .failure(Denial.quarantined(let verdict)): try progress.skipped.add(entry, verdict)
+            case .failure(let error): failure = failure ?? (entry.item.name, error)
             }
         }
         try await self.report(copied)
         guard let failure else { return }
-        progress.failedName = entries[failure.place].item.name
+        progress.failedName = failure.name
         throw failure.error
     }
 
-    /// Copies an entry of a folder.
-    private func copy(
-        _ entry: DriveWalk.Entry, into folder: ItemNumber, _ job: DriveJob
-    ) async -> Result<Void, any Error> {
-        let place = entry.place(below: folder)
-        do {
-            guard !entry.item.isFolder else {
-                _ = try await self.createFolder(job, like: entry.item, at: place)
-                return .success(())
-            }
-            let copy = try await self.copy(job, entry.item, to: place, hasMoved: entry.hasMoved)
-            return .success(try await self.moveVersions(of: entry.item, to: copy, job))
-        } catch { return .failure(error) }
-    }
-
-    /// Copies a file's old versions, if the job is a move.
-    private func moveVersions(of file: Item, to copy: ItemNumber, _ job: DriveJob) async throws {
-        guard job.isMove else { return }
-        try await self.drives.copyVersions(
-            of: DriveItem(file.number, in: job.source.drive),
-            to: DriveItem(copy, in: job.target.drive), by: self.live, on: self.loop)
-    }
-
-    private func createFolder(
-        _ job: DriveJob, like source: Item, at place: ItemPath, mayExist: Bool = true
-    ) async throws -> ItemNumber {
-        let copy = DriveAccess.Copy(
-            ItemPath(from: source.number), in: job.source.drive, to: place, in: job.target.drive,
-            by: try await self.current(), createsParents: mayExist)
-        return try await self.drives.createFolder(copy, of: source).item.number
-    }
-
-    /// Copies a file, unless a previous edge already has.
-    ///
-    /// - Parameter hasMoved: Whether the file has got its path during the job. It then replaces
-    ///   what the job has copied there, or saving a document by renaming would fail the job.
-    private func copy(
-        _ job: DriveJob, _ item: Item, to place: ItemPath, hasMoved: Bool = false
-    ) async throws -> ItemNumber {
-        var copy = DriveAccess.Copy(
-            ItemPath(from: item.number), in: job.source.drive, to: place, in: job.target.drive,
-            by: try await self.current(), createsParents: true, isPart: true, isMove: job.isMove)
-        do {
-            return try await self.drives.copy(copy, on: self.loop).item.number
-        } catch DriveRefusal.changed {
-            let present = try await self.drive(job.target.drive).find(place).item
-            guard let file = present.file, let wanted = item.file,
-                !job.isMarked || present.job?.id == job.id
-            else { throw DriveRefusal.nameTaken }
-            if file.hasBytes(of: wanted) { return present.number }
-            guard hasMoved else { throw DriveRefusal.nameTaken }
-            copy.precondition = .revision(present.revision)
-            return try await self.drives.copy(copy, on: self.loop).item.number
-        }
+    private func createFolders(
+        _ folders: [(source: Item, place: ItemPath)], _ job: DriveJob, mayExist: Bool
+    ) async throws -> [Result<ItemNumber, any Error>] {
+        await self.drives.createFolders(
+            folders, in: job.target.drive, by: try await self.current(), createsParents: mayExist
+        ).map { $0.map(\.item.number) }
     }
 }

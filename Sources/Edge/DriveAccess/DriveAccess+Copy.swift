@@ -26,7 +26,7 @@ import Primitives
 /// its share links would be revoked, and plan.txt would go to her trash.
 ///
 /// Folders, and moves that must not replace a file, are run by `DriveJobs`. It walks the tree,
-/// cleans up after a failure, and calls the steps in this file.
+/// cleans up after a failure, and takes the same steps as this file, in batches.
 extension DriveAccess {
     /// The source, target and options of a copy or move.
     @Memberwise package struct Copy: Sendable {
@@ -39,9 +39,7 @@ extension DriveAccess {
         /// The precondition on the target, if a file is copied.
         package var precondition: ItemPrecondition = .absent
         package var sourcePrecondition: ItemPrecondition = .none
-        /// Whether this belongs to a larger copy that is already in the audit log.
-        package var isPart = false
-        /// Whether this is a move or a step of one, so that the file keeps its author.
+        /// Whether this is a move, so that the file keeps its author.
         package var isMove = false
     }
 
@@ -75,56 +73,11 @@ extension DriveAccess {
         let original = DriveItem(source.item.number, in: copy.sourceDrive)
         // Only a new file takes over the old versions. One that was replaced has its own history.
         if file.item.created == file.item.updated {
-            try await self.copyVersions(
-                of: original, to: DriveItem(file.item.number, in: copy.targetDrive),
-                by: LiveSubject(copy.subject, self), on: loop)
+            _ = try await self.transfer(for: copy, on: loop)
+                .copyVersions(of: [(original.number, file.item.number)])[0].get()
         }
         try await self.deleteMoved(original, unchangedSince: source.item.change, by: copy.subject)
         return file
-    }
-
-    /// Copies the old versions that the user may read to a file's copy in another drive, newest
-    /// first, until that drive's allowance is full. The source keeps all of them, and is alone in
-    /// keeping those that virus scanning withholds.
-    func copyVersions(
-        of source: DriveItem, to target: DriveItem, by mover: LiveSubject, on loop: any EventLoop
-    ) async throws {
-        let path = ItemPath(from: source.number)
-        var subject = try await mover.current(deadline: self.stepDeadline)
-        // Each version comes with the users and teams that may read it, and the import records
-        // them.
-        let versions = try await self.all(
-            FileVersionsQuery(of: path, in: source.drive, for: subject, includesReaders: true),
-            deadline: self.stepDeadline)
-        for (rank, version) in versions.enumerated() {
-            // A long history takes time. A mover who is disabled or leaves a team meanwhile must
-            // not go on reading with the old memberships.
-            subject = try await mover.current(deadline: self.stepDeadline)
-            var upload = Upload(to: ItemPath(from: target.number), in: target.drive, by: subject)
-            upload.details = version.file.details
-            // The imported version's ID follows from these, so a repeated move adds no duplicates.
-            upload.imported = ImportedVersion(version, rank: UInt16(rank))
-            let found: FoundItem
-            do {
-                found = try await self.drive(source.drive, for: subject)
-                    .find(path, version: version.file.head.version, withBytes: true)
-            } catch DriveRefusal.noSuchItem {
-                // The version has expired since it was listed.
-                continue
-            } catch Denial.quarantined {
-                continue
-            }
-            guard let object = found.object else { continue }
-            do {
-                _ = try await self.transfer(object, of: source, as: upload, on: loop)
-            } catch {
-                // An import evicts nothing from the target. The older versions stay with the
-                // source.
-                if error as? DriveRefusal == .trashFull { return }
-                // An edge that failed during this move has already copied it.
-                guard error as? DriveRefusal == .nameTaken else { throw error }
-            }
-        }
     }
 
     /// Finishes a move to another drive: revokes the source's shares, and moves it to the trash.
@@ -148,33 +101,36 @@ extension DriveAccess {
                 isMoved: isMoved))
     }
 
-    /// Does what `deleteMoved` does for each of some files, which must still have their change
-    /// numbers. Those that have no share to revoke take one command together. The cluster must have
-    /// `ClusterVersion.release04`.
+    /// Does what `deleteMoved` does for each of some items. Files that have no share to revoke take
+    /// one command together.
     ///
-    /// - Returns: Each file's error, or `nil` if it is in the trash.
+    /// - Parameter isMoved: Whether the cluster has `DeleteItem.isMoved`. Without it, each item
+    ///   goes alone, since a deletion can't yet be told to spare a shared file.
     func deleteMoved(
-        files: [Item], in drive: BucketName, by subject: Subject
-    ) async -> [(any Error)?] {
+        all originals: [(item: Item, change: VersionID)], in drive: BucketName,
+        by subject: Subject, isMoved: Bool
+    ) async -> [Result<Void, any Error>] {
         let mover = subject.moving(outOf: drive)
-        let deletions = files.map { file -> ChangeItems.Change in
-            invariant(!file.isFolder, "the shares below a folder must be revoked first")
-            return .delete(
+        // The shares below a folder must be revoked first.
+        let files = originals.indices.filter { isMoved && !originals[$0].item.isFolder }
+        let deletions = files.map { index -> ChangeItems.Change in
+            .delete(
                 DeleteItem(
-                    ItemPath(from: file.number), in: drive, by: mover,
-                    precondition: .change(file.change), isMoved: true, requiresUnshared: true))
+                    ItemPath(from: originals[index].item.number), in: drive, by: mover,
+                    precondition: .change(originals[index].change), isMoved: true,
+                    requiresUnshared: true))
         }
         let results = await self.change(all: deletions, deadline: self.stepDeadline)
-        return await zip(files, results).concurrentMap(limit: CopyJob.maxConcurrency) {
-            (file, result) -> (any Error)? in
-            guard case .failure(let error) = result else { return nil }
-            guard error as? DriveRefusal == .shared else { return error }
-            do {
-                try await self.deleteMoved(
-                    DriveItem(file.number, in: drive), unchangedSince: file.change, by: subject,
-                    isMoved: true)
-                return nil
-            } catch { return error }
+        let known = Dictionary(uniqueKeysWithValues: zip(files, results))
+        return await originals.indices.concurrentResults(limit: CopyJob.maxConcurrency) {
+            (index) async throws in
+            if let result = known[index], result.failure as? DriveRefusal != .shared {
+                _ = try result.get()
+                return
+            }
+            try await self.deleteMoved(
+                DriveItem(originals[index].item.number, in: drive),
+                unchangedSince: originals[index].change, by: subject, isMoved: isMoved)
         }
     }
 
@@ -214,16 +170,45 @@ extension DriveAccess {
     package func createFolder(
         _ copy: Copy, of source: Item
     ) async throws -> LocatedItem {
-        let drive = self.drive(copy.targetDrive, for: copy.subject)
-        var folder = try await drive.createFolder(copy.target, createsParents: copy.createsParents)
-        if source.isOwnerOnly {
-            folder = try await drive.setDetails(
-                FileDetails(isOwnerOnly: true), of: ItemPath(from: folder.item.number),
-                precondition: .none)
+        try await self.createFolders(
+            [(source, copy.target)], in: copy.targetDrive, by: copy.subject,
+            createsParents: copy.createsParents)[0].get()
+    }
+
+    /// Does the same for a batch of folders.
+    func createFolders(
+        _ folders: [(source: Item, place: ItemPath)], in drive: BucketName, by subject: Subject,
+        createsParents: Bool
+    ) async -> [Result<LocatedItem, any Error>] {
+        let creations = folders.map { folder -> ChangeItems.Change in
+            .createFolder(
+                CreateFolder(folder.place, in: drive, by: subject, createsParents: createsParents))
         }
-        guard !source.properties.isEmpty else { return folder }
-        return try await drive.setProperties(
-            source.properties, of: ItemPath(from: folder.item.number))
+        var results = await self.change(all: creations, deadline: self.stepDeadline)
+        func update(_ change: (_ source: Item, _ copy: ItemPath) -> ChangeItems.Change?) async {
+            var changes: [(index: Int, change: ChangeItems.Change)] = []
+            for case (let index, .success(let copy)) in results.enumerated() {
+                let path = ItemPath(from: copy.item.number)
+                if let change = change(folders[index].source, path) {
+                    changes.append((index, change))
+                }
+            }
+            let ends = await self.change(all: changes.map(\.change), deadline: self.stepDeadline)
+            for (change, end) in zip(changes, ends) { results[change.index] = end }
+        }
+        await update { source, copy in
+            guard source.isOwnerOnly else { return nil }
+            return .setMetadata(
+                SetFileMetadata(
+                    copy, in: drive, by: subject, details: FileDetails(isOwnerOnly: true),
+                    acceptsFolder: true))
+        }
+        await update { source, copy in
+            guard !source.properties.isEmpty else { return nil }
+            return .setProperties(
+                SetProperties(source.properties, of: copy, in: drive, by: subject))
+        }
+        return results
     }
 
     private func copy(file item: Item, _ copy: Copy, on loop: any EventLoop) async throws
@@ -236,46 +221,21 @@ extension DriveAccess {
                     copy.source, to: copy.target, createsParents: copy.createsParents,
                     precondition: copy.precondition)
         }
-        // Content is leaving the source drive, whose audit log must show that, once for a whole
-        // folder. The target drive's log records the new files.
-        if !copy.isPart {
-            self.reads.noteCopy(of: [item], in: copy.sourceDrive, by: copy.subject, on: loop)
-        }
-        let found = try await self.drive(copy.sourceDrive, for: copy.subject)
-            .find(copy.source, withBytes: true)
-        guard let object = found.object, let file = found.item.file else {
-            throw DriveRefusal.noSuchItem
-        }
-        var upload = Upload(to: copy.target, in: copy.targetDrive, by: copy.subject)
-        upload.details = file.details
-        if !copy.isMove { upload.details.author = nil }
-        upload.createsParents = copy.createsParents
-        upload.precondition = copy.precondition
-        let source = DriveItem(found.item.number, in: copy.sourceDrive)
-        return try await self.transfer(object, of: source, as: upload, on: loop)
+        // Content is leaving the source drive, whose audit log must show that. The target drive's
+        // log records the new file.
+        self.reads.noteCopy(of: [item], in: copy.sourceDrive, by: copy.subject, on: loop)
+        let file = ContentTransfer.File(
+            number: item.number, sizeBytes: item.bytes, place: copy.target,
+            precondition: copy.precondition)
+        return try await self.transfer(for: copy, on: loop).run([file])[0].get()
+            .maskingName(as: copy.target.names.last)
     }
 
-    /// Copies content to another drive, re-encrypting it with that drive's key.
-    ///
-    /// - Throws: A `Denial` if the uploader loses access to the source, or it is quarantined.
-    private func transfer(
-        _ object: FoundObject, of source: DriveItem, as upload: Upload, on loop: any EventLoop
-    ) async throws -> LocatedItem {
-        var upload = upload
-        upload.attributes = object.head.attributes
-        // With a declared size, a body that ends early fails instead of becoming a shorter file.
-        upload.declared.sizeBytes = object.head.size
-        upload.recordsMD5 = !object.head.etag.isFromSHA256
-        let permission = ReadPermission(
-            toRead: ItemPath(from: source.number), version: object.head.version, in: source.drive,
-            for: upload.subject, self, ending: .readers, on: loop)
-        let body = ObjectBody(try await permission.open(object))
-        do {
-            return try await self.store(body, upload, on: loop, deadline: self.stepDeadline)
-        } catch Denial.revoked(.quarantined(let verdict)) {
-            // A folder's copy goes on without this file.
-            throw Denial.quarantined(verdict)
-        }
+    private func transfer(for copy: Copy, on loop: any EventLoop) -> ContentTransfer {
+        ContentTransfer(
+            source: copy.sourceDrive, target: copy.targetDrive, isMove: copy.isMove,
+            createsParents: copy.createsParents, drives: self,
+            user: LiveSubject(copy.subject, self), loop: loop)
     }
 }
 

@@ -109,8 +109,14 @@ package final class DriveAccess: Sendable {
     package func query<Q: Query>(all queries: [Q], deadline: Instant) async -> [Result<
         Q.Answer, any Error
     >] {
-        await self.objects.metadata.cluster.query(all: queries, deadline: deadline).map { result in
-            Result { try Self.answer(in: result.get()) }
+        // Only `Metadata.query` tells the log of denials what was refused.
+        if queries.count == 1 {
+            do {
+                return [.success(try await self.query(queries[0], deadline: deadline))]
+            } catch { return [.failure(error)] }
+        }
+        return await self.objects.metadata.cluster.query(all: queries, deadline: deadline).map {
+            result in Result { try Self.answer(in: result.get()) }
         }
     }
 
@@ -159,7 +165,9 @@ package final class DriveAccess: Sendable {
     package func change(
         all changes: [ChangeItems.Change], deadline: Instant
     ) async -> [Result<LocatedItem, any Error>] {
-        await BatchedChanges(drives: self, deadline: deadline).submit(changes)
+        await BatchedChanges(drives: self, deadline: deadline).submit(changes).map { outcome in
+            Result { try outcome.get().changedItem() }
+        }
     }
 
     /// The default number of calls that one request has in flight. A group commits them in batches.
@@ -223,7 +231,7 @@ package final class DriveAccess: Sendable {
         package var precondition = ItemPrecondition.none
         /// See `PutFile.conditions`.
         package var conditions: SaveConditions?
-        /// If set, the content becomes an old version of the file.
+        /// If set, the content becomes an old version of the file. See `ContentTransfer`.
         var imported: ImportedVersion?
         /// If set, a failed precondition creates a conflict copy at the first free path of these.
         /// They are numbered from 1, and end with `nil`.
@@ -261,10 +269,7 @@ package final class DriveAccess: Sendable {
         let isInline = size.map { $0 <= self.objects.bodies.inlineBytes } ?? false
         let largeBytes: UInt64 = upload.isUnderWay ? 4 << 20 : 256 << 10
         let isTrusted = isOwn && size ?? 0 < largeBytes && upload.conflictPath == nil
-        // An old version doesn't count against the quota for files.
-        if upload.imported == nil, !isTrusted, !isInline {
-            try await self.preflight(for: &upload, deadline: deadline)
-        }
+        if !isTrusted, !isInline { try await self.preflight(for: &upload, deadline: deadline) }
         let permission =
             isOwn || isInline
             ? nil
@@ -290,13 +295,14 @@ package final class DriveAccess: Sendable {
     /// faster than the check, and so do larger ones whose bytes already fill the sockets' buffers.
     /// So do all inline files, which reach no store before the commit.
     func preflight(for upload: inout Upload, deadline: Instant) async throws {
-        while let refusal = try await self.expectedRefusal(of: upload, deadline: deadline) {
+        while let refusal = try await self.query(self.preflightQuery(upload), deadline: deadline)
+            .refusal
+        {
             guard upload.divert(after: refusal) else { throw refusal }
         }
     }
 
-    private func expectedRefusal(of upload: Upload, deadline: Instant) async throws -> DriveRefusal?
-    {
+    func preflightQuery(_ upload: Upload) -> UploadPreflightQuery {
         var query = UploadPreflightQuery(
             for: upload.declared.sizeBytes ?? 0, at: upload.path, in: upload.drive,
             by: upload.subject
@@ -304,7 +310,7 @@ package final class DriveAccess: Sendable {
         query.now = self.clusterTime
         query.precondition = upload.precondition
         query.createsParents = upload.createsParents
-        return try await self.query(query, deadline: deadline).refusal
+        return query
     }
 
     /// Returns a drive's usage. It asks as the owner, since an uploader may not see it.

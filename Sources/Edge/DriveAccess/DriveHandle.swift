@@ -155,31 +155,34 @@ package struct DriveHandle {
     /// Like `checkLocks`, and throws `DriveRefusal.forbidden` unless the subject may edit the
     /// item's folder.
     package func checkRemoval(of item: Item) async throws {
-        do {
-            let folder = try await self.find(ItemPath(from: item.folder)).located
-            guard folder.role >= .editor else { throw DriveRefusal.forbidden }
-        } catch DriveRefusal.noSuchItem { throw DriveRefusal.forbidden }
-        try await self.checkLocks(toRemove: ItemPath(from: item.number))
+        _ = try await self.checkRemoval(all: [item])[0].get()
     }
 
-    /// Returns those of some items that pass `checkRemoval`, with two calls for all of them.
-    func removable(among items: [Item]) async -> [Item] {
-        let lookups = Set(items.map(\.folder)).sorted().map {
+    /// Returns each item, or the error of its `checkRemoval`, with two calls for all of them.
+    func checkRemoval(all items: [Item]) async -> [Result<Item, any Error>] {
+        let numbers = Set(items.map(\.folder)).sorted()
+        let lookups = numbers.map {
             ItemQuery(ItemPath(from: $0), in: self.name, for: self.subject)
         }
-        let folders = await self.access.query(all: lookups, deadline: self.deadline())
-        var editable = Set<ItemNumber>()
-        for case .success(let folder) in folders where folder.role >= .editor {
-            editable.insert(folder.item.number)
+        let answers = await self.access.query(all: lookups, deadline: self.deadline())
+        let folders = Dictionary(uniqueKeysWithValues: zip(numbers, answers))
+        let editable = items.map { item in
+            Result { () throws -> Item in
+                do {
+                    if try folders[item.folder]?.get().role ?? .viewer >= .editor { return item }
+                } catch DriveRefusal.noSuchItem {}
+                throw DriveRefusal.forbidden
+            }
         }
-        let now = self.access.clusterTime
-        let queries = items.map {
-            LocksQuery(ItemPath(from: $0.number), in: self.name, for: self.subject, at: now)
-        }
-        let locks = await self.access.query(all: queries, deadline: self.deadline())
-        return zip(items, locks).compactMap { item, locks in
-            guard case .success(let locks) = locks else { return nil }
-            return locks.allowsRemoving && editable.contains(item.folder) ? item : nil
+        return await editable.continuing { items in
+            let now = self.access.clusterTime
+            let queries = items.map {
+                LocksQuery(ItemPath(from: $0.number), in: self.name, for: self.subject, at: now)
+            }
+            let locks = await self.access.query(all: queries, deadline: self.deadline())
+            return zip(items, locks).map { item, locks in
+                locks.flatMap { $0.allowsRemoving ? .success(item) : .failure(DriveRefusal.locked) }
+            }
         }
     }
 

@@ -20,7 +20,7 @@ package struct ReadPermission: Sendable {
     /// What ends when the check fails.
     enum Extent {
         case request
-        /// Only the readers, as for one file of a folder's copy.
+        /// Only the readers, as for one batch of a folder's copy.
         case readers
     }
 
@@ -74,15 +74,31 @@ package struct ReadPermission: Sendable {
     /// Requires that the subject, who has just found some files, can still read all of them.
     init(
         toRead files: [ContentsQuery.File], in drive: BucketName, for subject: Subject,
-        _ drives: DriveAccess, ending extent: Extent = .request, on loop: any EventLoop
+        _ drives: DriveAccess, on loop: any EventLoop
     ) {
-        self.init(in: drive, for: subject, drives, ending: extent, on: loop) {
-            drives, subject, deadline in
+        self.init(in: drive, for: subject, drives, on: loop) { drives, subject, deadline in
             guard !files.isEmpty else { return }
             let query = ContentsQuery(files, in: drive, for: subject, withManifests: false)
             let page = try await drives.query(query, deadline: deadline)
             guard page.files.count(where: { $0 != nil }) == files.count else { throw Denial.role }
             try page.requireReadable()
+        }
+    }
+
+    /// Returns the check that a subject can still see some files, and that virus scanning withholds
+    /// none of these versions. Files in the trash pass it, as they do for a single download.
+    static func check(ofReading files: [ContentsQuery.File], in drive: BucketName) -> Check {
+        { drives, subject, end in
+            let query = ContentsQuery(files, in: drive, for: subject, withManifests: false)
+            let page = try await drives.query(query, deadline: end)
+            try page.requireReadable()
+            let found = page.files
+            for (place, file) in files.enumerated()
+            where place >= found.count || found[place] == nil {
+                let item = try await drives.find(
+                    ItemPath(from: file.number), in: drive, for: subject, deadline: end)
+                if item.item.file?.head.version == file.version { try item.scan?.requireReadable() }
+            }
         }
     }
 

@@ -40,7 +40,13 @@ struct SkippedFiles {
         }
         let source = try await drive().find(ItemPath(from: job.source.number))
         guard source.item.change == job.sourceChange else { throw DriveRefusal.changed }
-        var folders = [job.source.number]
+        var (folders, moved) = ([job.source.number], [Item]())
+        func deleteMoved() async throws {
+            let results = await drives.deleteMoved(
+                all: exchange(&moved, with: []).map { ($0, $0.change) }, in: job.source.drive,
+                by: try await mover.current(deadline: drives.stepDeadline), isMoved: job.isMarked)
+            for result in results { try result.get() }
+        }
         while let folder = folders.popLast() {
             var children = try await drive().children(of: folder)
             while let child = try await children.next() {
@@ -50,10 +56,10 @@ struct SkippedFiles {
                 }
                 // What has arrived or changed since the check above wasn't copied.
                 guard child.change <= job.sourceChange else { throw DriveRefusal.changed }
-                try await drives.deleteMoved(
-                    DriveItem(child.number, in: job.source.drive), unchangedSince: child.change,
-                    by: try await mover.current(deadline: drives.stepDeadline))
+                moved.append(child)
+                if moved.count == CatalogLimits.filesPerCommand { try await deleteMoved() }
             }
         }
+        try await deleteMoved()
     }
 }

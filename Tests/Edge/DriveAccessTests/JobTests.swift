@@ -31,6 +31,28 @@ import Testing
         return try await user.get("files?path=\(path)")
     }
 
+    private static let (slow, fast) = (Duration.milliseconds(1_500), Duration.microseconds(20))
+
+    /// Runs a test on a cluster whose chunks are on disks of their own, which it can slow down.
+    private static func runWithChunkDisks(
+        _ test: @escaping @Sendable (_ ada: APIClient, _ ben: APIClient) async throws -> Void
+    ) throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.chunkDisks) = (3, [1 << 30])
+        settings.buckets += ["ada", "ben", "crew"].compactMap { BucketName($0) }
+        try Testbed(settings).run(within: .seconds(900)) { testbed in
+            try await test(APIClient(testbed, "ada"), APIClient(testbed, "ben"))
+        }
+    }
+
+    /// Creates a file whose old version needs the disks. A move copies that after the current
+    /// files, which leaves time to act while the disks are slow.
+    private static func createSlowFile(in folder: String, _ user: APIClient) async throws {
+        for size in [20_000, 1] {
+            _ = try await user.request("PUT content/\(folder)/slow?parents=true", body: bytes(size))
+        }
+    }
+
     private static func totals(_ folder: APIResponse) -> JSONValue {
         [
             "status": "uploaded", "files": folder.value("files"),
@@ -109,19 +131,17 @@ import Testing
     }
 
     @Test func `a move that loses access to its destination leaves nothing there`() throws {
-        try APIClient.run { ada, ben in
+        try Self.runWithChunkDisks { ada, ben in
             let lent = try await ada.expect(201, "POST folders", ["path": "ada/lent"]).string("id")
             try await ada.grant("editor", on: lent, to: "ben")
-            // Versions are moved one by one, which leaves time to act during the move.
-            for size in 1...30 {
-                _ = try await ben.request("PUT content/ben/a/slow?parents=true", body: bytes(size))
-            }
+            try await Self.createSlowFile(in: "ben/a", ben)
             let source = try await Self.folder("ben/a", ben)
+            ben.testbed.slowDownChunkDisks(to: Self.slow)
             let job = try await Self.start(
                 "PATCH files/\(source.string("id"))", to: "\(lent)/a", ben)
-            // Without a pause, which the move would outrun.
-            while try await ada.get("files/\(lent)").value("files") == 0 {}
+            try await ada.eventually { try await ada.get("files/\(lent)").value("files") != 0 }
             try await ada.expect(204, "DELETE files/\(lent)/grants/ben")
+            ben.testbed.slowDownChunkDisks(to: Self.fast)
             expectTrue(
                 try await Self.end(of: job, ben).has(["status": "failed"]).string("detail") != "")
             try await ben.get("files/\(source.string("id"))").has(Self.totals(source))
@@ -133,18 +153,13 @@ import Testing
     @Test(arguments: ["nothing", "version", "trash"])
     func `a failed move leaves its copy only if somebody else has changed it`(added: String) throws
     {
-        try APIClient.run { ada, ben in
+        try Self.runWithChunkDisks { ada, ben in
             let lent = try await ada.expect(201, "POST folders", ["path": "ada/lent"]).string("id")
             try await ada.grant("editor", on: lent, to: "ben")
             try await ben.create(["plan"], in: "ben/a")
-            // Versions are moved one by one, which leaves time to act during the move.
-            for size in 1...100 {
-                _ = try await ben.request("PUT content/ben/a/slow", body: bytes(size))
-            }
+            try await Self.createSlowFile(in: "ben/a", ben)
             let source = try await ben.get("files?path=ben/a").string("id")
-            let network = ben.testbed.simulator.network
-            let before = network.conditions
-            network.conditions.delay = .milliseconds(50) ... .milliseconds(50)
+            ben.testbed.slowDownChunkDisks(to: Self.slow)
             let job = try await Self.start("PATCH files/\(source)", to: "\(lent)/a", ben)
             try await ada.eventually {
                 try await ada.request("GET files?path=ada/lent/a/plan").statusCode == 200
@@ -158,7 +173,7 @@ import Testing
                 _ = try await ada.request("DELETE files/\(notes.string("id"))")
             }
             try await ada.expect(204, "DELETE files/\(lent)/grants/ben")
-            network.conditions = before
+            ben.testbed.slowDownChunkDisks(to: Self.fast)
             try await Self.end(of: job, ben).has(["status": "failed"])
             try await ada.expect(added == "nothing" ? 404 : 200, "GET files?path=ada/lent/a")
             try await expectEqual(
@@ -167,21 +182,19 @@ import Testing
     }
 
     @Test(.ci) func `a job that spends long on one file doesn't look stalled`() throws {
-        try APIClient.run { ada, ben in
+        try Self.runWithChunkDisks { ada, ben in
             try await ada.createTeam((ben, "editor"))
-            let file = try await ben.expect(201, "PUT content/ben/a", body: bytes(1))
-            for size in 2...100 {
-                _ = try await ben.request("PUT content/ben/a", body: bytes(size))
+            let file = try await ben.expect(201, "PUT content/ben/a", body: bytes(70_000))
+            // Versions of this size are read eight at a time.
+            for extra in 1...17 {
+                _ = try await ben.request("PUT content/ben/a", body: bytes(70_000 + extra))
             }
-            // Versions are moved one by one.
-            let network = ben.testbed.simulator.network
-            let before = network.conditions
-            network.conditions.delay = .milliseconds(50) ... .milliseconds(50)
+            ben.testbed.slowDownChunkDisks(to: Self.slow)
             let job = try await Self.start("PATCH files/\(file.string("id"))", to: "crew/a", ben)
             try await ben.wait(.seconds(6))
             let later = try await ben.get("jobs/\(job.string("id"))").has(["status": "running"])
             expectTrue(later.string("updated_at") != job.string("updated_at"))
-            network.conditions = before
+            ben.testbed.slowDownChunkDisks(to: Self.fast)
             try await Self.result(of: job, ben).has(["path": "crew/a"])
         }
     }

@@ -54,10 +54,7 @@ struct ContentCalls: Sendable {
 
     /// Makes each read or write of a chunk take this long. Metadata is on another disk.
     static func slowDownDisks(_ testbed: Testbed, to time: Duration = .milliseconds(1_500)) {
-        for disk in testbed.cluster.machines.flatMap(\.chunkDisks) {
-            disk.conditions.accessTime = time...time
-            disk.conditions.evictionProbability = 1
-        }
+        testbed.slowDownChunkDisks(to: time)
     }
 
     init(_ testbed: Testbed) async throws {

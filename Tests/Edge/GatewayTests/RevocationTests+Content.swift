@@ -84,7 +84,7 @@ extension RevocationTests {
     }
 
     /// Records a finding for the newest content of a file that is due for a scan.
-    private static func recordFinding(in id: String, _ testbed: Testbed) async throws {
+    static func recordFinding(in id: String, _ testbed: Testbed) async throws {
         let query = DueContentQuery(of: try #require(DriveItem(id: id)))
         let isRecorded = try await testbed.retry {
             await $0.withAccess(on: testbed[0]) { access, _, deadline -> Bool in

@@ -60,6 +60,36 @@ extension RevocationTests {
         }
     }
 
+    @Test(.ci, arguments: [40_000, 100_000])
+    func `a finding while a batch is read keeps out only its own file`(size: Int) throws {
+        try Testbed(ContentCalls.settings).run(within: .seconds(900)) { testbed in
+            let ada = try await APIClient(testbed, "ada")
+            let ben = try await APIClient(testbed, "ben")
+            try await ada.create(["a.bin", "b.bin"], in: "ada/docs") {
+                String(repeating: $0, count: size / 5)
+            }
+            let (folder, bad) = (try await ada.id("ada/docs"), try await ada.id("ada/docs/a.bin"))
+            try await ada.grant("viewer", on: folder, to: "ben")
+            // No simulated scanner listens there, so all content stays due.
+            try await testbed.configure(.scanning, ["clamd": "10.9.9.9:3310"])
+            try await ada.wait(.seconds(5))
+            ContentCalls.slowDownDisks(testbed)
+            let id = try await ben.expect(
+                202, "POST files/\(folder)/copy", ["path": "ben/docs"],
+                headers: ["Prefer": "respond-async"]
+            ).string("id")
+            try await ben.wait(.milliseconds(200))
+            try await Self.recordFinding(in: bad, testbed)
+            ContentCalls.slowDownDisks(testbed, to: .microseconds(20))
+            try await ben.eventually {
+                try await ben.get("jobs/\(id)").string("status") != "running"
+            }
+            let detail = try await ben.get("jobs/\(id)").string("detail")
+            expectTrue(detail.hasSuffix("blocks it: a.bin"), detail)
+            try await expectEqual(ben.names(in: ben.id("ben/docs")), ["b.bin"])
+        }
+    }
+
     /// Lets ben copy a folder of ada's to his drive, and acts while its one large file is read.
     private static func checkJob(_ event: JobEvent, _ settings: SimulatedClusterSettings) throws {
         try Testbed(settings).run(within: .seconds(900)) { testbed in

@@ -60,9 +60,12 @@ def test_many_named_files_are_copied_moved_and_deleted_around_a_locked_one(ada):
 
 
 def test_a_job_is_canceled(ada, team):
-    # A file with an old version is moved by itself, which leaves time to cancel.
-    for _ in range(2):
-        create(ada, 2_000)
+    # The copies share their chunks, but the move must hash 8 GiB, which leaves time to cancel.
+    ada.put("trip/0.bin", "x" * (4 << 20))
+    first = ada.api.send("GET", f"files?path={ada.name}/trip/0.bin")["id"]
+    changes = [{"action": "copy", "id": first, "path": f"{ada.name}/trip/{number}.bin"} for number in range(1, 2_000)]
+    for start in range(0, len(changes), 500):
+        ada.api.send("POST", "batch", {"changes": changes[start:start + 500]})
     folder, target = (ada.api.send("GET", f"files?path={path}")["id"] for path in (f"{ada.name}/trip", team[1:-1]))
     job = ada.api.send("POST", "jobs", {"kind": "move", "items": [folder], "parent_id": target}, status=202)
     ada.run("jobs", "cancel", job["id"])

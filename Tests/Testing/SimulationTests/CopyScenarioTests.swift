@@ -2,6 +2,8 @@ import Catalog
 import Cryptography
 import DriveAccess
 import IORuntime
+import MetaNode
+import Node
 import ObjectAccess
 import Primitives
 import SimulatedAPI
@@ -39,12 +41,22 @@ import Testing
 
     @Test func `a move doesn't take a forged file for its own copy`() throws {
         try self.run(quotaBytes: nil) { fixture in
-            try await fixture.delayLastFile()
-            async let forgery: Void = fixture.forgeInCopy()
-            let refusal = try await fixture.transfer(isMove: true)
-            try await forgery
-            expectEqual(refusal, .nameTaken)
+            _ = try await fixture.abandonMove()
+            try await fixture.forge(in: fixture.bob)
+            try await fixture.resumeJobs()
+            let reason = try await fixture.failureOfJob()
+            expectTrue(reason.hasPrefix(DriveRefusal.nameTaken.description), reason)
+            expectTrue(reason.contains("“9”"), reason)
             try await expectEqual(fixture.children(of: ItemPath([]), in: fixture.ada), ["plans"])
+        }
+    }
+
+    @Test func `a move whose deletion is denied takes its copy back`() throws {
+        try self.run(quotaBytes: nil) { fixture in
+            try await expectEqual(fixture.moveFileUntilItIsCopied(), .revoked(.userInactive))
+            try await expectEqual(fixture.children(of: ItemPath([]), in: fixture.bob), [])
+            try await expectEqual(fixture.trash().count, 0)
+            try await expectEqual(fixture.use(of: fixture.ada).root.sums?.files, 10)
         }
     }
 
@@ -160,13 +172,36 @@ private struct CopyFixture: Sendable {
         }
     }
 
-    /// Gives the folder a link, and leaves Bob's move as an edge does that dies just after it has
-    /// deleted the source. Returns the source.
-    func abandonMoveOfLinkedFolder() async throws -> ItemNumber {
+    /// Moves one file to Bob's drive, under an authorization that ends with the copy's command.
+    func moveFileUntilItIsCopied() async throws -> Denial? {
+        let name = try #require(ItemName("0"))
+        let move = DriveAccess.Copy(
+            ItemPath(self.plans.names + [name]), in: self.ada.drive, to: ItemPath([name]),
+            in: self.bob.drive, by: self.bob.subject)
+        let probes = try self.testbed.cluster.machines.indices.compactMap {
+            try self.testbed.node($0).meta?.costs
+        }
+        return try await self.withDrives { (drives, loop, _) throws -> Denial? in
+            let authorization = Authorization(on: loop)
+            for probe in probes {
+                probe.observe { work, _, _ in
+                    guard case .command(PutFile.rules.tag) = work else { return }
+                    authorization.revoke(.userInactive)
+                }
+            }
+            do {
+                _ = try await DriveAccess(drives, authorization: authorization).move(move, on: loop)
+                return nil
+            } catch let denial as Denial { return denial }
+        }
+    }
+
+    /// Leaves Bob's move as an edge does that dies after it has created the folder. The job has no
+    /// marks, so only their content tells its copies from other files. Returns the source.
+    func abandonMove() async throws -> ItemNumber {
         try await self.createCopy()
         return try await self.withDrives { (drives, _, deadline) throws -> ItemNumber in
             let own = drives.drive(self.ada.drive, for: self.ada.subject, deadline: deadline)
-            _ = try await own.createLink(DriveAccess.NewShareLink(), to: self.plans)
             let source = try await own.find(self.plans).item
             let job = DriveJob(
                 1, of: self.bob, started: source.created,
@@ -174,9 +209,31 @@ private struct CopyFixture: Sendable {
                 target: DriveItem(.root, in: self.bob.drive), name: source.name, isMove: true,
                 totalItems: 11, totalBytes: 100_000)
             _ = try await drives.submit(RecordJob(job, known: job.updated), deadline: deadline)
-            let shared = drives.drive(self.ada.drive, for: self.bob.subject, deadline: deadline)
-            try await shared.delete(self.plans)
             return source.number
+        }
+    }
+
+    /// Gives the folder a link, and leaves Bob's move as an edge does that dies just after it has
+    /// deleted the source. Returns the source.
+    func abandonMoveOfLinkedFolder() async throws -> ItemNumber {
+        try await self.withDrives { (drives, _, deadline) throws in
+            let own = drives.drive(self.ada.drive, for: self.ada.subject, deadline: deadline)
+            _ = try await own.createLink(DriveAccess.NewShareLink(), to: self.plans)
+        }
+        let source = try await self.abandonMove()
+        _ = try await self.withDrives { (drives, _, deadline) throws -> LocatedItem in
+            let shared = drives.drive(self.ada.drive, for: self.bob.subject, deadline: deadline)
+            return try await shared.delete(self.plans)
+        }
+        return source
+    }
+
+    /// Returns why Bob's job has failed, or nothing if it hasn't.
+    func failureOfJob() async throws -> String {
+        try await self.withDrives { (drives, loop, _) throws -> String in
+            let jobs = try await DriveJobs(drives, for: self.bob.subject, on: loop).jobs()
+            guard case .failed(let reason)? = jobs.first?.state else { return "" }
+            return reason
         }
     }
 
@@ -204,18 +261,6 @@ private struct CopyFixture: Sendable {
         let path = ItemPath(self.plans.names + [try #require(ItemName("9"))])
         let hash = SHA256.hash(SHA256.hash(bytes(10_000, 9)))
         try await self.put(path, bytes(10_000, 99), in: owner, by: owner, contentHash: hash)
-    }
-
-    /// Gives the last original an old version, so that it is moved after the batch of the others.
-    func delayLastFile() async throws {
-        let path = ItemPath(self.plans.names + [try #require(ItemName("9"))])
-        try await self.put(path, bytes(10_000, 9), in: self.ada, by: self.ada)
-    }
-
-    /// Puts a forged file into the copy as soon as its folder exists.
-    func forgeInCopy() async throws {
-        try await self.awaitCopy()
-        try await self.forge(in: self.bob)
     }
 
     private func awaitCopy() async throws {

@@ -46,6 +46,24 @@ package struct VerdictWait: Sendable {
         return withheld.isEmpty ? found : found.awaitingVerdict
     }
 
+    /// Does what `find` does for each of some versions, with one wait for all of them.
+    func find(all files: [ContentsQuery.File]) async throws -> [Result<FoundItem, any Error>] {
+        let queries = files.map {
+            ItemQuery(
+                ItemPath(from: $0.number), version: $0.version, in: self.drive, for: self.subject,
+                withManifest: true)
+        }
+        let (results, withheld) = try await self.answer {
+            await self.drives.query(all: queries, deadline: self.deadline)
+        } awaited: { results in
+            var places = Set<Int>()
+            for case (let place, .success(let found)) in results.enumerated()
+            where self.awaits(found.object, of: found.item) { places.insert(place) }
+            return places
+        }
+        return results.enumerated().map { withheld.contains($0) ? $1.map(\.awaitingVerdict) : $1 }
+    }
+
     /// Returns a page of a folder, in which some content may be withheld.
     func page(_ query: FilesQuery) async throws -> (files: [ListedFile], next: KeySuffix?) {
         let (page, withheld) = try await self.answer(to: query) { page in
@@ -73,11 +91,6 @@ package struct VerdictWait: Sendable {
         return page.files.enumerated().map { withheld.contains($0) ? $1?.awaitingVerdict : $1 }
     }
 
-    /// Returns whether content that an `ItemQuery` has found is neither withheld nor awaited.
-    func allowsReading(_ found: FoundItem) -> Bool {
-        found.scan?.blockingVerdict == nil && !self.awaits(found.object, of: found.item)
-    }
-
     private func awaits(_ file: ListedFile) -> Bool { self.awaits(file.object, of: file.item) }
 
     /// Returns whether a read must wait.
@@ -100,11 +113,18 @@ package struct VerdictWait: Sendable {
     private func answer<Q: Query>(
         to query: Q, awaited: (Q.Answer) async -> Set<Int>
     ) async throws -> (Q.Answer, withheld: Set<Int>) {
+        try await self.answer(
+            { try await self.drives.query(query, deadline: self.deadline) }, awaited: awaited)
+    }
+
+    private func answer<Answer>(
+        _ lookUp: () async throws -> Answer, awaited: (Answer) async -> Set<Int>
+    ) async throws -> (Answer, withheld: Set<Int>) {
         let environment = self.drives.environment
         let end = environment.now + (self.deadline - environment.now) * 2 / 3
         var polls = Self.polls
         while true {
-            let answer = try await self.drives.query(query, deadline: self.deadline)
+            let answer = try await lookUp()
             let places = await awaited(answer)
             if places.isEmpty { return (answer, []) }
             guard environment.now < end else {

@@ -31,19 +31,7 @@ final class ArchivePermission {
         // No file can leave the view of its owner, except by a verdict.
         let isOwner = drive == self.subject.user.drive && self.subject.scope?.item == nil
         if isOwner, files.allSatisfy({ $0.version == nil }) { return }
-        @Sendable func check(_ drives: DriveAccess, _ subject: Subject, _ end: Instant) async throws
-        {
-            let query = ContentsQuery(files, in: drive, for: subject, withManifests: false)
-            let page = try await drives.query(query, deadline: end)
-            try page.requireReadable()
-            let found = page.files
-            for (place, file) in files.enumerated()
-            where place >= found.count || found[place] == nil {
-                let item = try await drives.find(
-                    ItemPath(from: file.number), in: drive, for: subject, deadline: end)
-                if item.item.file?.head.version == file.version { try item.scan?.requireReadable() }
-            }
-        }
+        let check = ReadPermission.check(ofReading: files, in: drive)
         self.drives.authority.release(self.requirement.take())
         guard !files.isEmpty else { return }
         // The listing has checked these files. While it is younger than the interval between two

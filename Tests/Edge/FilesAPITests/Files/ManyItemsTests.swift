@@ -4,6 +4,7 @@ import Formats
 import IORuntime
 import MetaNode
 import Node
+import ObjectAccess
 import Primitives
 import SimulatedAPI
 import Simulation
@@ -56,6 +57,26 @@ extension APIClient {
             .list("results").map { $0["problem"]?["status"]?.integer(as: Int.self) ?? 200 }
     }
 
+    /// Returns the sizes of a file's old versions, newest first.
+    fileprivate func versionSizes(_ path: String) async throws -> [Int] {
+        try await self.get("files/\(self.id(path))/versions").list("versions")
+            .compactMap { $0["size"]?.integer(as: Int.self) }
+    }
+
+    /// Returns what a drive has stored about a file's content.
+    fileprivate func head(_ path: String) async throws -> ObjectHead {
+        let names = path.splitBytes(separator: "/").map { String($0) }
+        let owner = try #require(UserName(names[0]))
+        let query = ItemQuery(
+            ItemPath(names.dropFirst().compactMap { ItemName($0) }), in: owner.drive, for: owner)
+        let result = try await self.testbed.retry {
+            await $0.withAccess(on: self.testbed[0]) { access, _, deadline in
+                try await access.metadata.query(query, deadline: deadline)
+            }
+        }
+        return try #require(result.found?.item.file?.head)
+    }
+
     /// Copies or moves a selection, and returns its job once that has ended.
     fileprivate func run(_ kind: String, _ ids: [JSONValue], into folder: String) async throws
         -> APIResponse
@@ -102,6 +123,150 @@ extension APIClient {
             try await ben.get("files?path=ben").has(["files": 0])
             for path in ["crew/39.bin", "crew/b/39.bin"] {
                 expectEqual(try await ben.content(path), "39.bin")
+            }
+        }
+    }
+
+    @Test(.ci, arguments: [(100_000, 0), (100_000, 1), (5_000, 3), (10, 5)])
+    func `large files and old versions share their commands and queries`(size: Int, versions: Int)
+        throws
+    {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            try await ada.createTeam((ben, "editor"))
+            let names = Self.names(16)
+            func text(_ name: String, age: Int) -> String {
+                name + String(repeating: "x", count: size + age - name.utf8.count)
+            }
+            for age in (0...versions).reversed() {
+                try await ben.create(names, in: "ben/a") { text($0, age: age) }
+            }
+            let (work, folder) = (try ItemWork(of: ben), try await ben.id("ben/a"))
+            try await work.expectBatches("copy", of: names.count) {
+                try await ben.expect(201, "POST files/\(folder)/copy", ["path": "crew/copy"])
+            }
+            try await work.expectBatches("move", of: names.count) {
+                try await ben.expect(200, "PATCH files/\(folder)", ["path": "crew/a"])
+            }
+            let ids = try await ben.ids(in: "crew/a")
+            try await work.expectBatches("selection", of: names.count) {
+                try await ben.run("move", ids, into: "ben:1").has(["status": "finished"])
+            }
+            for name in ["0.bin", "15.bin"] {
+                for path in ["crew/copy/\(name)", "ben/\(name)"] {
+                    expectTrue(try await ben.content(path) == text(name, age: 0), path)
+                }
+                try await expectEqual(
+                    ben.versionSizes("ben/\(name)"), (0..<versions).map { size + $0 + 1 })
+            }
+        }
+    }
+
+    @Test(.ci) func `a long history moves whole among many files`() throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            try await ada.createTeam((ben, "editor"))
+            // A full batch lists four versions of each file at first.
+            try await ben.create(Self.names(CatalogLimits.filesPerCommand), in: "ben/a")
+            for size in 6...14 {
+                try await ben.expect(200, "PUT content/ben/a/7.bin", body: bytes(size))
+            }
+            try await ben.expect(200, "PATCH files/\(ben.id("ben/a"))", ["path": "crew/a"])
+            try await expectEqual(ben.versionSizes("crew/a/7.bin"), (5...13).reversed())
+        }
+    }
+
+    @Test func `a move takes the newest versions that fit into the target's allowance`() throws {
+        try APIClient.run(nodeCount: 1) { ada, _ in
+            try await ada.createTeam((ada, "editor"))
+            for size in [10, 11, 12, 13, 1] {
+                _ = try await ada.request("PUT content/crew/a.bin", body: bytes(size))
+            }
+            try await ada.expect(204, "PATCH users/ada", ["quota_bytes": 30])
+            try await ada.expect(200, "PATCH files/\(ada.id("crew/a.bin"))", ["path": "ada/a.bin"])
+            try await expectEqual(ada.versionSizes("ada/a.bin"), [13, 12])
+        }
+    }
+
+    @Test(.ci, arguments: [ClusterVersion.release03, .release04])
+    func `files of every size move before and after the upgrade`(release: ClusterVersion) throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.release, settings.access.chunkBytes) = (1, release, 16 << 10)
+        settings.buckets += ["ada", "ben"].compactMap { BucketName($0) }
+        try Testbed(settings).run { testbed in
+            let ada = try await APIClient(testbed, "ada")
+            let ben = try await APIClient(testbed, "ben")
+            let lent = try await ada.expect(201, "POST folders", ["path": "ada/lent"]).string("id")
+            try await ada.grant("editor", on: lent, to: "ben")
+            // The last has more chunks than one row.
+            let sizes = [0, 100, 10_000, 100_000, 1_100_000]
+            try await ben.create(sizes.map { "\($0).bin" }, in: "ben/a") { _ in "old" }
+            for size in sizes {
+                try await ben.expect(200, "PUT content/ben/a/\(size).bin", body: bytes(size))
+            }
+            let isBatched = Mutex(false)
+            try #require(try testbed.node(0).meta).costs.observe { work, _, _ in
+                if case .command(ChangeItems.rules.tag) = work { isBatched.withLock { $0 = true } }
+            }
+            try await ben.expect(200, "PATCH files/\(ben.id("ben/a"))", ["path": "\(lent)/a"])
+            expectEqual(isBatched.withLock { $0 }, release == .release04)
+            for size in sizes {
+                let path = "ada/lent/a/\(size).bin"
+                expectTrue(try await ada.get("content/\(path)").body == bytes(size), path)
+                try await expectEqual(ben.versionSizes("\(lent)/a/\(size).bin"), [3])
+            }
+        }
+    }
+
+    @Test func `a copy in another drive keeps its checksums, and an MD5 if it may be compared`()
+        throws
+    {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            try await ada.createTeam((ben, "editor"))
+            let text = "123456789"
+            try await ben.create("ben/a/plain", text)
+            try await ben.expect(
+                200, "PUT /ben/a/object", text: text,
+                headers: ["x-amz-checksum-crc32c": "4waSgw=="])
+            let begun = try await ben.expect(200, "POST /ben/a/parts?uploads")
+            let id = try #require(try XMLElement.read(begun.body).first("UploadId")?.text)
+            let upload = "/ben/a/parts?uploadId=\(id)"
+            let etag = try await ben.expect(200, "PUT \(upload)&partNumber=1", text: text)
+                .requiredHeader("etag")
+            let part = "<Part><PartNumber>1</PartNumber><ETag>\(etag)</ETag></Part>"
+            try await ben.expect(
+                200, "POST \(upload)",
+                text: "<CompleteMultipartUpload>\(part)</CompleteMultipartUpload>")
+            try await ben.expect(201, "POST files/\(ben.id("ben/a"))/copy", ["path": "crew/a"])
+            for (copy, like) in [("plain", "plain"), ("object", "object"), ("parts", "object")] {
+                let head = try await ben.head("crew/a/\(copy)")
+                expectEqual(head.etag, try await ben.head("ben/a/\(like)").etag, copy)
+                expectEqual(head.etag.isMD5, like == "object", copy)
+                let algorithms = head.checksums.map(\.algorithm)
+                expectEqual(algorithms, copy == "object" ? [.crc32, .crc32c] : [.crc32], copy)
+            }
+        }
+    }
+
+    @Test func `after a transfer, cp looks at its target again and keeps errors apart`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            try await ben.create(["a/x", "b/x", "b/d/y", "t/other"], in: "ben")
+            try await ben.withClient { client in
+                let drives = try #require(client.drives)
+                func operand(_ key: String) async throws -> DriveOperand {
+                    try await DriveOperand(
+                        RemotePath(bucket: "ben", key: key), typedAs: key, drives)
+                }
+                // For so many sources, it lists the target once.
+                var copy = try await DriveCopy(
+                    drives, to: RemotePath(bucket: "ben", key: "t/"), sourceCount: 32,
+                    removing: false, isFiltered: false)
+                _ = try await copy.run(operand("a/x"))
+                try await ben.expect(200, "DELETE files/\(ben.id("ben/a/x"))")
+                try await ben.create("ben/t/d/z")
+                // The first `x` must go before the second, and fails.
+                _ = try await copy.run(operand("b/x"))
+                expectEqual(copy.failures.count, 1)
+                let merge = try await copy.run(operand("b/d"))
+                expectTrue(merge != nil, "the folder isn't merged into the new one")
             }
         }
     }
