@@ -51,7 +51,7 @@ struct ChunkDraftTests {
 }
 
 /// Yields a few bytes at long intervals.
-final class SlowSource: BodySource {
+final class DrippingSource: BodySource {
     private var rest: ArraySlice<UInt8>
     private let dripBytes: Int
     private let interval: Duration
@@ -89,7 +89,7 @@ struct SlowSenderTests {
     ) async throws -> [SpawnedTask] {
         let tasks = (0..<count).map { number in
             world.loop.spawn {
-                let source = SlowSource(
+                let source = DrippingSource(
                     body, dripBytes: dripBytes, every: .seconds(1), on: world.loop)
                 do { _ = try await world.put("slow\(number)", source) } catch {
                     Issue.record("upload \(number): \(error)")

@@ -231,7 +231,7 @@ struct PutTests {
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for number in 0..<uploads {
                     group.addTask {
-                        let source = SlowSource(
+                        let source = DrippingSource(
                             body, dripBytes: body.count, every: .milliseconds(100), on: world.loop)
                         _ = try await world.put("k\(number)", source)
                     }
