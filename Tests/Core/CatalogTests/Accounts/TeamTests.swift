@@ -1,4 +1,5 @@
 import Catalog
+import CatalogSupport
 import Primitives
 import TestSupport
 import Testing
@@ -191,6 +192,13 @@ import Testing
         try expectEqual(signIn(.code(step: 6), 5), .signedIn)
         try expectEqual(signIn(.recoveryCode(UsersTests.token(7)), 6), .signedIn)
         try expectEqual(signIn(.recoveryCode(UsersTests.token(7)), 7), .signInRefused)
+    }
+
+    @Test func `removing two-factor authentication ends the user's leases`() throws {
+        let world = try DriveWorld()
+        try world.send(SetTwoFactor(DriveSamples.twoFactor, of: ada))
+        let applied = try world.group.apply([world.group.command(SetTwoFactor(nil, of: ada))])
+        expectTrue(applied.invalidations.contains(.access(ada.drive)))
     }
 
     @Test func `a download may start over until it has had the whole file`() throws {

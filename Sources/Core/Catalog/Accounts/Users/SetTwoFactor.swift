@@ -36,6 +36,8 @@ import Wire
         }
         try entry.set(self.factor, of: self.user)
         entry.wakeClients(of: self.user)
+        // If the policy requires a factor, its removal ends the access of the user's sessions.
+        entry.invalidateAccess(to: self.user.drive)
         return .twoFactorSet
     }
 }
