@@ -142,11 +142,12 @@ extension DriveRequest {
             min(Int(clamping: object.head.size), SaveText.maxBytes)
             + Int(edited.state?.head.size ?? 0)
         let newBytes = body.textBytes + body.stateBytes
+        // The bandwidth limit bounds the work that a short patch can cause. Its pause can be long,
+        // so the request must not hold the memory yet.
+        if body.isPatch { await self.exchange.moved(max(oldBytes, newBytes)) }
         // A patch needs a second copy of both: the base in one piece, and its output.
         try await self.exchange.memory.reserve(
             forDocumentOf: (body.isPatch ? 2 : 1) * (oldBytes + newBytes), growth: 0)
-        // The bandwidth limit bounds the work that a short patch can cause.
-        if body.isPatch { await self.exchange.moved(max(oldBytes, newBytes)) }
         let base = try await drive.base(
             edited, textBytes: body.textBytes, stateBytes: body.stateBytes, on: loop)
         let (text, state) = try await body.contents(self.drives.environment) {
