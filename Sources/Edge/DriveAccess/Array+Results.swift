@@ -1,3 +1,6 @@
+import Catalog
+import ObjectAccess
+
 extension Array {
     /// Takes a batch through its next step, in which elements that have failed have no part.
     ///
@@ -14,6 +17,26 @@ extension Array {
             results = values.map { _ in .failure(error) }[...]
         }
         return self.map { $0.flatMap { _ in results.removeFirst() } }
+    }
+
+    /// Takes a batch through a step, and repeats that once for the elements that have failed
+    /// without a refusal or a denial. Otherwise one timeout would undo hours of work.
+    ///
+    /// A single element gets no second try, since a client is often waiting for just that one.
+    ///
+    /// - Parameter step: As for `continuing`. It must be safe to repeat after an unknown outcome.
+    package func tryingTwice<Next>(
+        _ step: ([Element]) async throws -> [Result<Next, any Error>]
+    ) async -> [Result<Next, any Error>] {
+        var results = await self.map { Result<Element, any Error>.success($0) }.continuing(step)
+        guard self.count > 1 else { return results }
+        let failed = results.indices.filter { index in
+            results[index].failure.map { !($0 is DriveRefusal || $0 is Denial) } ?? false
+        }
+        let again = await failed.map { Result<Element, any Error>.success(self[$0]) }
+            .continuing(step)
+        for (index, result) in zip(failed, again) { results[index] = result }
+        return results
     }
 }
 

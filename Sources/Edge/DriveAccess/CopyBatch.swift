@@ -6,7 +6,8 @@ import Primitives
 /// Copies a batch of a job's files, with commands and queries that all of them share.
 ///
 /// A name that is taken may be the job's own work: another edge has copied the file before it
-/// crashed, or this one has copied a file that had the path earlier. Anything else is a conflict.
+/// crashed, a first try has stored it but got no response, or this edge has copied a file that had
+/// the path earlier. Anything else is a conflict.
 ///
 /// For example, ada moves a.txt, b.txt and c.txt to a team, and the job is resumed. The team has an
 /// a.txt with the job's mark and the same bytes, which counts as the copy. Its c.txt is equal too,
@@ -51,7 +52,7 @@ struct CopyBatch: Sendable {
 
     /// Copies a batch of files, which must have different paths.
     func copy(_ entries: [Entry]) async -> [End] {
-        var copies = await self.store(entries)
+        var copies = await entries.tryingTwice(self.store)
         let taken = copies.indices.filter { copies[$0].failure as? DriveRefusal == .changed }
         let resolved = await self.resolveConflicts(of: taken.map { entries[$0] })
         for (index, copy) in zip(taken, resolved) { copies[index] = copy }
@@ -60,7 +61,7 @@ struct CopyBatch: Sendable {
             let pairs = zip(entries, copies).map { entry, copy in
                 copy.map { number -> ContentTransfer.Pair in (entry.item.number, number) }
             }
-            results = await pairs.continuing(self.transfer.copyVersions)
+            results = await pairs.continuing { await $0.tryingTwice(self.transfer.copyVersions) }
         }
         return zip(copies, results).map { copy, result in
             guard case .success(let number) = copy else { return End(created: nil, result: result) }
@@ -96,7 +97,7 @@ struct CopyBatch: Sendable {
 
     /// Returns the copies of files whose names are taken.
     private func resolveConflicts(of entries: [Entry]) async -> [Result<ItemNumber, any Error>] {
-        let found = await entries.map { .success($0) }.continuing { (entries: [Entry]) in
+        let found = await entries.tryingTwice { (entries: [Entry]) in
             let subject = try await self.user.current(deadline: self.drives.stepDeadline)
             let queries = entries.map {
                 ItemQuery($0.place, in: self.job.target.drive, for: subject)

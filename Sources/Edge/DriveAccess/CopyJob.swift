@@ -136,7 +136,7 @@ struct CopyJob: Sendable {
 
     /// Looks up selected items. Returns those that are still to be done, and the others' ends.
     private func find(_ numbers: [ItemNumber], of job: DriveJob) async -> ([Item], [PartEnd]) {
-        let answers = await numbers.map { .success($0) }.continuing { (numbers: [ItemNumber]) in
+        let answers = await numbers.tryingTwice { (numbers: [ItemNumber]) in
             let subject = try await self.current()
             let queries = numbers.map {
                 ItemQuery(ItemPath(from: $0), in: job.source.drive, for: subject)
@@ -158,7 +158,7 @@ struct CopyJob: Sendable {
 
     /// Copies or moves a batch of selected files, or one folder.
     private func run(selected items: [Item], of job: DriveJob) async -> [PartEnd] {
-        let allowed = await items.map { .success($0) }.continuing { (items: [Item]) in
+        let allowed = await items.tryingTwice { (items: [Item]) in
             let drive = try await self.drive(job.source.drive)
             let checked =
                 job.isMove ? await drive.checkRemoval(all: items) : items.map { .success($0) }
@@ -379,8 +379,10 @@ struct CopyJob: Sendable {
     ) async throws {
         // Folders come first, so that an owner-only one has its flag before it has files.
         for group in entries.filter(\.item.isFolder).batches(of: CatalogLimits.filesPerCommand) {
-            let results = try await self.createFolders(
-                group.map { ($0.item, $0.place(below: folder)) }, job, mayExist: true)
+            let results = await group.tryingTwice { (group: [DriveWalk.Entry]) in
+                try await self.createFolders(
+                    group.map { ($0.item, $0.place(below: folder)) }, job, mayExist: true)
+            }
             try await self.note(results, of: group, &progress)
         }
         let batch = self.batch(of: job)
