@@ -5,27 +5,29 @@ import OrderedStorage
 /// Every change to a file updates all of its ancestors. Their rows are written once per entry, so
 /// storing many files in one folder costs little more than storing them in a bucket.
 final class ChangedFolders {
-    private struct Folder {
+    private final class Folder {
         /// The state that was last written to the row.
         var written: Item
         var now: Item
         var isChanged = false
+        /// Whether it has left `byLocation`. The other collections then ignore it.
+        var isEvicted = false
+
+        init(_ written: Item) { (self.written, self.now) = (written, written) }
     }
 
-    /// The cached folders, by row key.
-    private var folders: [[UInt8]: Folder] = [:]
-    /// The keys of modified folders, in order of first modification, so that they are written in a
+    private var byLocation: [ItemLocation: Folder] = [:]
+    private var byNumber: [ItemNumber: Folder] = [:]
+    /// The modified folders, in order of first modification, so that they are written in a
     /// deterministic order.
-    private var changed: [RowKey<Item>] = []
-
-    private var keys: [ItemNumber: RowKey<Item>] = [:]
+    private var changed: [Folder] = []
     private let meter: MeteredReader
 
     init(countingAgainst meter: MeteredReader) { self.meter = meter }
 
     /// Returns a cached folder. It is charged to the row budget like a read of its row.
-    func folder(at key: RowKey<Item>) throws(StoreError) -> Item? {
-        guard let folder = self.folders[key.bytes] else { return nil }
+    func folder(at location: ItemLocation) throws(StoreError) -> Item? {
+        guard let folder = self.byLocation[location] else { return nil }
         try self.meter.countRow()
         return folder.now
     }
@@ -33,44 +35,50 @@ final class ChangedFolders {
     /// Returns a cached folder that isn't deleted. It is charged as two rows, like the lookup that
     /// it replaces.
     func presentFolder(_ number: ItemNumber) throws(StoreError) -> Item? {
-        guard let key = self.keys[number], let folder = self.folders[key.bytes]?.now,
-            folder.number == number, folder.isPresent
+        guard let folder = self.byNumber[number], !folder.isEvicted, folder.now.number == number,
+            folder.now.isPresent
         else { return nil }
         self.meter.remainingRows -= 1
         try self.meter.countRow()
-        return folder
+        return folder.now
     }
 
     /// Caches a folder that matches its row.
-    func remember(_ folder: Item, at key: RowKey<Item>) {
-        self.keys[folder.number] = key
-        self.folders[key.bytes] = Folder(written: folder, now: folder)
+    func remember(_ item: Item, at location: ItemLocation) {
+        self.byNumber[item.number] = self.insert(item, at: location)
     }
 
-    /// Records a change, to be written later.
-    func change(_ folder: Item, from before: Item, at key: RowKey<Item>) {
-        var known = self.folders[key.bytes] ?? Folder(written: before, now: before)
-        if !known.isChanged { self.changed.append(key) }
+    /// Records a change that leaves a folder in its location, to be written later.
+    func change(_ item: Item, from before: Item) {
+        let location = item.location
+        let folder = self.byLocation[location] ?? self.insert(before, at: location)
+        if !folder.isChanged { self.changed.append(folder) }
         self.meter.remainingRows -= 1
-        known.now = folder
-        known.isChanged = true
-        self.folders[key.bytes] = known
+        (folder.now, folder.isChanged) = (item, true)
     }
 
     /// Evicts a folder whose row is about to be written or deleted.
     ///
     /// - Returns: The state that is still in the row, or `nil` if the folder isn't cached.
-    func forget(at key: RowKey<Item>) -> Item? {
-        self.folders.removeValue(forKey: key.bytes)?.written
+    func forget(at location: ItemLocation) -> Item? {
+        let folder = self.byLocation.removeValue(forKey: location)
+        folder?.isEvicted = true
+        return folder?.written
     }
 
-    /// Returns the modified folders and marks them clean. The caller writes their rows.
-    func takeChanged() -> [(written: Item, now: Item)] {
-        defer { self.changed = [] }
-        return self.changed.compactMap { key in
-            guard let folder = self.folders[key.bytes], folder.isChanged else { return nil }
-            self.folders[key.bytes] = Folder(written: folder.now, now: folder.now)
-            return (folder.written, folder.now)
+    /// Passes the modified folders to `write`, which writes their rows, and marks them clean.
+    func takeChanged(_ write: (_ now: Item, _ written: Item) -> Void) {
+        for folder in exchange(&self.changed, with: []) where !folder.isEvicted {
+            folder.isChanged = false
+            let now = folder.now
+            let written = exchange(&folder.written, with: now)
+            write(now, written)
         }
+    }
+
+    private func insert(_ item: Item, at location: ItemLocation) -> Folder {
+        let folder = Folder(item)
+        self.byLocation.updateValue(folder, forKey: location)?.isEvicted = true
+        return folder
     }
 }

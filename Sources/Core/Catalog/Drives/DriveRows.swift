@@ -8,6 +8,16 @@ import Wire
     @Tag(2) case trash(of: ItemNumber, ItemNumber)
     /// The item is permanently deleted, but its rows haven't all been removed yet.
     @Tag(3) case purged(ItemNumber)
+
+    /// Hashes a name as a whole. The derived function would take its bytes one by one.
+    func hash(into hasher: inout Hasher) {
+        switch self {
+        case .child(let folder, let key):
+            hasher.combine(folder)
+            key.withUnsafeBytes { hasher.combine(bytes: $0) }
+        case .trash(_, let number), .purged(let number): hasher.combine(number)
+        }
+    }
 }
 
 extension ItemLocation: KeyFormat {

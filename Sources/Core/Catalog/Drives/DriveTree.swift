@@ -166,9 +166,7 @@ public final class DriveTree {
         }
     }
 
-    func writeFolders() {
-        for folder in self.folders.takeChanged() { self.writeRows(folder.now, folder.written) }
-    }
+    func writeFolders() { self.folders.takeChanged { self.writeRows($0, $1) } }
 
     /// Writes an item's row and its index entries.
     ///
@@ -208,11 +206,9 @@ public final class DriveTree {
     func replace(_ before: Item?, with item: Item) {
         // A new item takes a free name, and no cache remembers that a name is free.
         if let before { self.invalidate(only: before.isFolder ? nil : before.number) }
-        let written = before.map {
-            self.folders.forget(at: Tables.items[self.name, $0.location]) ?? $0
-        }
+        let written = before.map { self.folders.forget(at: $0.location) ?? $0 }
         self.writeRows(item, written)
-        if item.isFolder { self.folders.remember(item, at: Tables.items[self.name, item.location]) }
+        if item.isFolder { self.folders.remember(item, at: item.location) }
     }
 
     private func writeRows(_ item: Item, _ before: Item?) {
@@ -237,9 +233,8 @@ public final class DriveTree {
 
     private func delete(_ item: Item) {
         let entry = self.entry
-        let key = Tables.items[self.name, item.location]
-        let written = self.folders.forget(at: key) ?? item
-        entry.delete(key)
+        let written = self.folders.forget(at: item.location) ?? item
+        entry.delete(Tables.items[self.name, item.location])
         entry.delete(Tables.itemLocations[self.name, item.number])
         for indexKey in self.indexKeys(of: written) { entry.delete(indexKey) }
     }
@@ -279,7 +274,7 @@ public final class DriveTree {
             if let mark = folder.job, let subject = self.subject, subject.job != mark.id {
                 folder.job?.isIntact = false
             }
-            self.folders.change(folder, from: before, at: Tables.items[self.name, folder.location])
+            self.folders.change(folder, from: before)
             marked.append(folder)
             (difference.heightBefore, difference.height) = (height, folder.height)
         }

@@ -174,10 +174,9 @@ import Primitives
     }
 
     func item(at location: ItemLocation) throws(StoreError) -> Item? {
-        let key = Tables.items[self.name, location]
-        if let folder = try self.folders?.folder(at: key) { return folder }
-        let item = try self.view.get(key)
-        if let item, item.isFolder { self.folders?.remember(item, at: key) }
+        if let folder = try self.folders?.folder(at: location) { return folder }
+        let item = try self.view.get(Tables.items[self.name, location])
+        if let item, item.isFolder { self.folders?.remember(item, at: location) }
         return item
     }
 

@@ -115,9 +115,7 @@ struct SpellingIndex {
             let children = try self.tree.entry.view.values(
                 Tables.children(of: number, in: self.tree.name), limit: maxCount + 1)
             sums.spellings = children.count <= maxCount ? .complete : .partial
-            self.tree.folders.change(
-                folder.with(\.content, .folder(sums)), from: folder,
-                at: Tables.items[self.tree.name, folder.location])
+            self.tree.folders.change(folder.with(\.content, .folder(sums)), from: folder)
             guard sums.spellings == .partial else {
                 return children.compactMap(Entry.init).forEach { self.write(($0, true)) }
             }

@@ -10,9 +10,11 @@ public struct BucketName: Hashable, Comparable, ValidatedText, CustomStringConve
 
     /// Returns `nil` if the name is invalid.
     public init?(_ text: String) {
-        guard Self.isValid(text.utf8) else { return nil }
-        self.text = text
-        self.slot = Slot(hashing: text.utf8)
+        var text = text
+        guard let slot = text.withUTF8({ Self.isValid($0) ? Slot(hashing: $0) : nil }) else {
+            return nil
+        }
+        (self.text, self.slot) = (text, slot)
     }
 
     public static func < (a: Self, b: Self) -> Bool { a.text < b.text }
@@ -21,11 +23,13 @@ public struct BucketName: Hashable, Comparable, ValidatedText, CustomStringConve
     /// Whether the name is formatted as an IPv4 address. Clients would mistake it for a host, so
     /// new buckets may not have such a name (Amazon S3, "Bucket naming rules").
     public var isAddress: Bool {
-        let numbers = self.text.splitBytes(separator: ".", omittingEmptySubsequences: false)
-        return numbers.count == 4 && numbers.allSatisfy { UInt8($0) != nil }
+        // Decoding a user's name asks this, and splitting allocates. So count the dots first.
+        var text = self.text
+        return text.withUTF8 { $0.count { $0 == UInt8(ascii: ".") } } == 3
+            && text.splitBytes(separator: ".").allSatisfy { UInt8($0) != nil }
     }
 
-    private static func isValid(_ name: String.UTF8View) -> Bool {
+    private static func isValid(_ name: UnsafeBufferPointer<UInt8>) -> Bool {
         guard CatalogLimits.bucketNameBytes.contains(name.count) else { return false }
         let dot = UInt8(ascii: ".")
         let dash = UInt8(ascii: "-")

@@ -13,6 +13,9 @@ public struct OwnerID: Hashable, Comparable, ValidatedText, CustomStringConverti
         self.text = text
     }
 
+    /// Creates the ID of a user or team, whose name is always a valid one.
+    init(of user: UserName) { self.text = user.text }
+
     public static func < (a: Self, b: Self) -> Bool { a.text < b.text }
     public var description: String { self.text }
 }

@@ -4,7 +4,6 @@ import Wire
 /// The name of a user or team: a `BucketName` of at most 40 characters. It never changes, and is
 /// also the name of their first drive.
 public struct UserName: Hashable, Comparable, ValidatedText, CustomStringConvertible {
-    public let text: String
     /// The first drive. Its slot holds all rows of the user or team.
     public let drive: BucketName
 
@@ -15,23 +14,18 @@ public struct UserName: Hashable, Comparable, ValidatedText, CustomStringConvert
     /// of Nextcloud's endpoints.
     public init?(_ text: String) {
         guard CatalogLimits.userNameBytes.contains(text.utf8.count), let drive = BucketName(text),
-            !text.containsByte(".") || !(drive.isAddress || text.hasByteSuffix(".php"))
+            !drive.isAddress, !text.hasSuffix(".php")
         else { return nil }
-        self.text = text
         self.drive = drive
     }
 
     /// Reads a name that a user has typed, in any case.
     public init?(typed text: String) { self.init(text.lowercased()) }
 
+    public var text: String { self.drive.text }
     public var slot: Slot { self.drive.slot }
     /// The user as the owner of buckets and access keys.
-    public var owner: OwnerID {
-        guard let owner = OwnerID(self.text) else {
-            brokenInvariant("a user name is a valid owner ID")
-        }
-        return owner
-    }
+    public var owner: OwnerID { OwnerID(of: self) }
 
     /// Names that collide with URL path prefixes or would confuse clients. For example, a folder
     /// shared by a user called `team` would look like a team drive.

@@ -138,7 +138,7 @@ enum HashBytes: KeyFormat {
 
 // MARK: Names
 
-/// A field that is written as UTF-8.
+/// A field that is written as UTF-8. Its text never contains a zero byte.
 protocol KeyText: SendableMetatype {
     var text: String { get }
     init?(_ text: String)
@@ -156,7 +156,11 @@ extension UserName: SlottedText {}
 
 /// A name as the rest of the key.
 enum Trailing<Field: KeyText>: KeyFormat {
-    static func write(_ field: Field, to key: inout KeyWriter) { key.writeRaw(field.text.utf8) }
+    static func write(_ field: Field, to key: inout KeyWriter) {
+        var text = field.text
+        text.withUTF8 { key.writeRaw($0) }
+    }
+
     static func read(from key: inout KeyReader) throws(FormatError) -> Field {
         try Self.valid(Field(String(repairing: key.readRest())))
     }
@@ -164,7 +168,15 @@ enum Trailing<Field: KeyText>: KeyFormat {
 
 /// A name with a terminator.
 enum Escaped<Field: KeyText>: KeyFormat {
-    static func write(_ field: Field, to key: inout KeyWriter) { key.writeEscaped(field.text.utf8) }
+    /// The two bytes with which `KeyWriter.writeEscaped` ends a string.
+    private static var terminator: UInt16 { 0x0001 }
+
+    /// Writes what `writeEscaped` would, without looking for the zero bytes that no name has.
+    static func write(_ field: Field, to key: inout KeyWriter) {
+        Trailing<Field>.write(field, to: &key)
+        key.write(Self.terminator)
+    }
+
     static func read(from key: inout KeyReader) throws(FormatError) -> Field {
         try Self.valid(Field(String(repairing: try key.readEscaped())))
     }

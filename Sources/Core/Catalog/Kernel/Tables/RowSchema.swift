@@ -41,7 +41,7 @@ public enum RowSchema {
         _ value: [UInt8], at key: [UInt8], in family: Family
     ) throws(FormatError) {
         let kind = try self.kind(of: key, in: family)
-        _ = try kind.valueType?.init(decoding: value)
+        try kind.valueType?.validate(value)
         let staysInGroup = kind.valueType != nil && kind.byte != nil && kind.section == nil
         guard value.count <= CatalogLimits.rowValueBytes || staysInGroup else {
             throw .tooLarge(field: "row", size: value.count, limit: CatalogLimits.rowValueBytes)
@@ -59,5 +59,12 @@ public enum RowSchema {
             throw .invalid(field: "row kind", offset: 0)
         }
         return kind
+    }
+}
+
+extension WireMessage {
+    /// Decodes a value and drops it. Returning it as `any WireMessage` would allocate a box.
+    fileprivate static func validate(_ bytes: [UInt8]) throws(FormatError) {
+        _ = try Self(decoding: bytes)
     }
 }

@@ -176,7 +176,7 @@ package final class RowKind: Sendable {
     }
 
     func key(_ fields: (inout KeyWriter) -> Void) -> [UInt8] {
-        var writer = KeyWriter(capacity: 64)
+        var writer = KeyWriter(capacity: 96)
         if let byte { writer.write(byte) }
         fields(&writer)
         return writer.key
