@@ -22,7 +22,7 @@ public final class DriveTree {
     /// The files whose cached answers are stale, or `nil` for all.
     private var staleFiles: Set<ItemNumber>? = []
     var itemInvalidations = ItemInvalidations()
-    /// A change number that this entry has given to an item. See `Tables.changeTimes`.
+    /// A change number that this entry has given to an item. See `ChangeRun`.
     private var newChange: VersionID?
     /// The kinds of background work that this entry may have caused.
     var newWork: [WorkKind] = []
@@ -128,14 +128,9 @@ public final class DriveTree {
         if self.hasDeletions { try SharedCopySweep.schedule(in: self) }
         try self.spellings.settle()
         self.writeFolders()
-        for change in exchange(&self.superseded, with: []).sorted() {
-            try self.entry.set(Tables.historyIDs[self.name, change], to: self.entry.now)
-        }
+        let superseded = exchange(&self.superseded, with: [])
+        try ChangeRun.record(self.newChange, superseding: superseded, in: self)
         if let change = self.newChange.take() {
-            let now = self.entry.now
-            let kept = min(
-                .days(self.entry.clock.retentionDays), CatalogLimits.itemTombstoneLifetime)
-            try self.entry.add(Tables.changeTimes[self.name, now, change.entry], now..<now + kept)
             for kind in exchange(&self.newWork, with: []) {
                 try DriveWork(kind, in: self.name).wake(at: change, in: self.entry)
             }

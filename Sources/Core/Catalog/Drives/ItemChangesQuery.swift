@@ -43,7 +43,7 @@ import Wire
         let folders = found.items + [try drive.item(self.folder.start)].compactMap { $0 }
         let newest = folders.map(\.change.firstOfEntry)
         for change in self.seen.map(\.firstOfEntry) where !newest.contains(change) {
-            if try !view.contains(Tables.historyIDs[self.drive, change]) { return .noSuchBucket }
+            if try !ChangeRecords(drive, row).contains(change) { return .noSuchBucket }
         }
         guard let folder = found.item, folder.isFolder,
             let access = try drive.access(of: self.subject, to: found.items),

@@ -56,20 +56,6 @@ extension DriveTree {
         // Round up to whole days, so that nothing inside the item is purged early.
         return UInt16(clamping: (remaining.components.seconds + 86_399) / 86_400)
     }
-
-    /// Expires a row of `Tables.changeTimes`, and forbids rewinds to before its time.
-    ///
-    /// A rewind uses these rows to turn a date into a change number. With this one gone, an earlier
-    /// date would lead to a later change.
-    static func expireChange(
-        _ span: Range<Timestamp>, at key: RowKey<Range<Timestamp>>, in entry: OpenEntry
-    ) throws(StoreError) {
-        if let tree = try entry.tree(of: key.fields(in: Tables.changeTimes).0) {
-            let time = span.lowerBound
-            tree.drive.rewindHorizon = max(tree.drive.rewindHorizon ?? time, time)
-        }
-        try entry.set(key, to: nil)
-    }
 }
 
 extension Duration {

@@ -80,16 +80,22 @@ extension Tables {
     /// the drive's history and not from one that a restored snapshot has undone.
     ///
     /// A folder's own row has its newest ID. A row is written here when that is replaced, so a
-    /// cursor lasts as long as the tombstones after it, however long its folder was quiet.
+    /// cursor lasts as long as the tombstones after it, however long its folder was quiet. IDs in
+    /// the drive's newest `ChangeRun` need none.
     static let historyIDs = Table<Key2<InBucket, VersionID>, Timestamp>(
         0x76, section: 47, paidBy: .changes, restore: .unchanged,
         lifespan: { Lifespan(from: $0, for: CatalogLimits.itemTombstoneLifetime) })
-    /// The `VersionID.entry` of each change to a drive. It turns a time into a change number.
-    /// The value is the period in which the change can be undone.
+    /// The `VersionID.entry` of each change to a drive, or of the first in each `ChangeRun`. It
+    /// turns a time into a change number. The value is the period in which that can be undone.
     static let changeTimes: Table<Key3<InBucket, Timestamp, UInt64>, Range<Timestamp>> = Table(
         0x9a, section: 48, paidBy: .changes, restore: .unchanged,
         lifespan: { Lifespan(start: $0.lowerBound, end: $0.upperBound) },
-        expire: DriveTree.expireChange)
+        expire: ChangeRun.expireTime)
+    /// The runs that have ended, by their first `VersionID.entry`.
+    static let changeRuns: Table<Key2<InBucket, Descending<UInt64>>, ChangeRun> = Table(
+        0x9b, section: 82, paidBy: .changes, restore: .unchanged,
+        matches: { $0.1 == $1.first.id.entry && $1.ended != nil },
+        lifespan: { $0.lifespan }, expire: ChangeRun.expire)
 
     static let audit = Table<AuditKey, AuditEntry>(
         0x6a, section: 29, paidBy: [.audit, .changes, .perUser(AuditEntry.maxSummariesPerUser)],

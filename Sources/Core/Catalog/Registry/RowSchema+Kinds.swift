@@ -47,7 +47,7 @@ extension RowSchema: TableRegistry {
         Tables.textsByAge.kind, Tables.announcedParts.kind,
         Tables.scans.kind, Tables.findings.kind,
         Tables.cancellations.kind, Tables.sharesByFingerprint.kind,
-        Tables.sharedCopies.kind, Tables.sharedCopySweeps.kind,
+        Tables.sharedCopies.kind, Tables.sharedCopySweeps.kind, Tables.changeRuns.kind,
         // Usage.
         Tables.itemsBySize.kind, Tables.usageSamples.kind, Tables.usageDays.kind,
         Tables.usageTotals.kind, Tables.accountUsages.kind, Tables.accountsByUsage.kind,

@@ -17,7 +17,7 @@ import Wire
             "command 391 ", "result 233 ",
             "command 260 ", "command 261 ", "job-fields ",
             "command 256 ", "command 257 ", "row 55", "group-version ",
-            "row 147", "row 148",
+            "row 147", "row 148", "row 155", "change-run ",
             "query 165 ", "query 166 ",
             "command 320 ", "query 169 ", "query 170 ", "row 158", "row 159", "spelling ",
             "shared-fingerprint ", "creating-claim ", "public-hosts ", "drive-refusal ",
@@ -153,6 +153,7 @@ import Wire
         formats += Self.refusals.map { Self.format("drive-refusal", $0.encoded) }
         formats += ReadersTests.samples.map { Self.format("readers", $0.encoded) }
         formats += try MigrationTests.samples().map { Self.format("migrated-drive", $0) }
+        formats.append(Self.format("change-run", try ChangeRunTests.sample()))
         formats += try RecordJobTests.extendedSamples().map { Self.format("job-fields", $0) }
         formats += try DerivedTests.extendedSamples().map { Self.format("derived", $0) }
         formats += DerivedTests.carriedTexts.map { Self.format("carried-text", $0) }

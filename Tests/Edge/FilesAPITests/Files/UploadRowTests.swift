@@ -29,10 +29,10 @@ import Testing
         }
     }
 
-    /// The reads are the name, the chunk, the new number and the previous entry's history ID, and
-    /// those in the chunk index. The writes are 9 for the file, 7 for its drive and two folders, 4
-    /// for the entry and 5 in the chunk index.
-    @Test func `a small upload that is alone in its entry reads 8 rows and writes 25 at most`()
+    /// The reads are the name, the chunk and the new number, and two in the chunk index. The writes
+    /// are 9 for the file, 3 for its drive and two folders, 4 for the entry and 5 in the chunk
+    /// index.
+    @Test func `a small upload that is alone in its entry reads 7 rows and writes 21 at most`()
         throws
     {
         try APIClient.run(nodeCount: 1) { _, ben in
@@ -51,9 +51,9 @@ import Testing
                 read.append(counts.read - before.read)
                 written.append(counts.written - before.written)
             }
-            // Background work adds to the counts of some uploads.
-            expectTrue((1...8).contains(read.min() ?? 0), "\(read)")
-            expectTrue((1...25).contains(written.min() ?? 0), "\(written)")
+            // Background work adds to the counts of some uploads, and so does a new `ChangeRun`.
+            expectTrue((1...7).contains(read.min() ?? 0), "\(read)")
+            expectTrue((1...21).contains(written.min() ?? 0), "\(written)")
         }
     }
 

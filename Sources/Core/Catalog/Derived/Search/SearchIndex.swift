@@ -129,7 +129,7 @@ struct SearchIndex: Sendable {
         // The index outlives a replica that is set aside. The majority has used the same positions
         // for other changes, and nothing would ever undo those that the index has seen.
         if indexed.firstOfEntry == root.change.firstOfEntry { return true }
-        return try drive.view.contains(Tables.historyIDs[drive.name, indexed.firstOfEntry])
+        return try ChangeRecords(drive, row).contains(indexed.firstOfEntry)
     }
 
     /// Adds or updates an item's entry, and plans the scans that a changed folder needs.

@@ -23,8 +23,7 @@ import Wire
         let access = target.access
         guard target.item.isFolder else { throw DriveRefusal.noSuchItem }
         // Only change numbers are compared from here on, so a rewind reaches a state that existed.
-        let later = Tables.changeTimes.prefix(self.drive).from((self.drive, self.time, .max))
-        let first = try view.scan(later).next()?.fields().2 ?? .max
+        let first = try ChangeRecords(drive, row).firstEntry(after: self.time)
         let now = try view.clock().time
         // A rewind can't go back before the folder existed, before the user got access, or before
         // the drive's `rewindHorizon`.

@@ -21,6 +21,8 @@ import Wire
     /// Whether the drive may have a `SharedCopy`. If not, deletions look for none.
     var hasSharedCopies = false
     var migrations = MigrationProgress()
+    /// `nil` until the drive changes under `ClusterVersion.release04`.
+    var newestRun: ChangeRun?
 
     mutating func charge(editing bytes: Int64) {
         self.editingBytes = self.editingBytes.adding(bytes)
