@@ -242,11 +242,13 @@ final class Evaluator {
                 let outcome = try await meta.environment.blocking(.metadata) {
                     () throws(StoreError) -> Outcome in
                     var overlay = overlay
-                    let reader = try overlay.reader(of: state.cachedRows, after: unapplied)
+                    let reader = try overlay.reader(
+                        of: state.cachedRows, after: unapplied, evaluations: state.evaluations)
                     let evaluation = try state.catalog.evaluate(
                         requests.map { $0.commands.map { CatalogCommand(reading: $0[...]) } },
                         at: position.index, clock: clock, history: history,
                         maxRows: maxRows, reading: reader)
+                    state.evaluations.add(evaluation, at: position.index)
                     return Outcome(evaluation: evaluation, overlay: overlay)
                 }
                 meta.post(.evaluated(state.group, outcome))

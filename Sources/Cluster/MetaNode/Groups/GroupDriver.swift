@@ -251,11 +251,15 @@ extension GroupState {
         var invalidated: [(index: LogIndex, invalidations: [Invalidation])] = []
         invalidated.reserveCapacity(entries.count)
         self.feed.begin(at: applied)
-        defer { self.feed.take(invalidated) }
+        defer {
+            self.feed.take(invalidated)
+            self.evaluations.remove(through: run.through)
+        }
         for entry in entries {
             invariant(entry.index == run.through.next, "entries are applied without a gap")
             do throws(StoreError) {
-                let result = try self.catalog.apply(entry, reading: self.cachedRows)
+                let result = try self.catalog.apply(
+                    entry, from: self.evaluations[entry.index], reading: self.cachedRows)
                 try self.store.write(result.batch, .unlogged)
                 self.watch.note(result.batch)
                 if pinsViews, result.pinsView {
@@ -280,13 +284,14 @@ extension GroupState {
 
 extension Catalog {
     /// Applies a Raft entry of any kind. `reader` is the state after the previous entry.
-    package func apply(_ entry: Entry, reading reader: any OrderedReader) throws(StoreError)
-        -> Applied
-    {
+    package func apply(
+        _ entry: Entry, from evaluation: Evaluation? = nil, reading reader: any OrderedReader
+    ) throws(StoreError) -> Applied {
         switch entry.kind {
         case .noop, .command:
             try self.apply(
-                payload: entry.payload, at: entry.index, term: entry.term, reading: reader)
+                payload: entry.payload, from: evaluation, at: entry.index, term: entry.term,
+                reading: reader)
         case .configuration:
             try self.applyConfiguration(
                 entry.payload, at: entry.index, term: entry.term, reading: reader)

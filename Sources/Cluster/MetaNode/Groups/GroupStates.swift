@@ -13,6 +13,7 @@ package struct GroupState: Sendable {
     /// The store as evaluating and applying read it. See `RowCache`.
     let cachedRows: any OrderedReader
     let catalog: Catalog
+    let evaluations = RecentEvaluations()
     let feed: InvalidationFeed
     let watch = SlotWatch()
     let soleVoter = SoleVoter()

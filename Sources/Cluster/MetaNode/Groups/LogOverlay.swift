@@ -29,10 +29,13 @@ package struct LogOverlay: Sendable {
     /// Returns a reader of the state after `unapplied`. It is valid until the next call, as long as
     /// the state applies no other entries.
     ///
-    /// - Parameter unapplied: The end of the log, with at least the entries that `state` lacks.
+    /// - Parameters:
+    ///   - unapplied: The end of the log, with at least the entries that `state` lacks.
+    ///   - evaluations: Saves decoding those of them that this node has evaluated.
     /// - Throws: `StoreError.corrupt` if an entry can't be decoded.
     package mutating func reader(
-        of state: any OrderedReader, after unapplied: [Entry]
+        of state: any OrderedReader, after unapplied: [Entry],
+        evaluations: RecentEvaluations? = nil
     ) throws(StoreError) -> any OrderedReader {
         var layer = Layer(state: state, reader: OverlayReader(over: state))
         var missing = unapplied[...]
@@ -47,7 +50,8 @@ package struct LogOverlay: Sendable {
             (layer.last, layer.sizeBytes) = (entry.anchor, layer.sizeBytes + entry.sizeBytes)
             guard entry.kind == .command else { continue }
             let writes = try Catalog.pendingWrites(
-                of: entry.payload, at: entry.index, term: entry.term)
+                of: entry.payload, from: evaluations?[entry.index], at: entry.index,
+                term: entry.term)
             layer.reader.append(writes)
         }
         self.layer = layer

@@ -83,6 +83,30 @@ struct LogOverlayTests {
         }
     }
 
+    @Test(arguments: [true, false])
+    func `an evaluation stands only for the entry that it has produced`(isOwn: Bool) throws {
+        let state = MemoryStore(families: CatalogFamilies.all)
+        let clock = ClockReading(date: Timestamp(milliseconds: 5), term: Term(1), uptime: .zero)
+        let candidates = try [1, 2].map { (stream: UInt64) in
+            try Self.catalog.evaluate(
+                [[CatalogCommand(OpenCommandStream(CommandStreamID(stream)))]], at: LogIndex(1),
+                clock: clock, reading: state)
+        }
+        let evaluations = RecentEvaluations()
+        for evaluation in candidates { evaluations.add(evaluation, at: LogIndex(1)) }
+        #expect(evaluations[LogIndex(1)] == candidates[1])
+        let entry = Entry(
+            after: .zero, term: Term(1), kind: .command, payload: candidates[isOwn ? 1 : 0].payload)
+
+        var overlay = LogOverlay()
+        let reader = try overlay.reader(of: state, after: [entry], evaluations: evaluations)
+        #expect(try (CatalogView(reader).stream(CommandStreamID(2)) != nil) == isOwn)
+        let applied = try Self.catalog.apply(entry, from: evaluations[entry.index], reading: state)
+        #expect(try applied == Self.catalog.apply(entry, reading: state))
+        evaluations.remove(through: entry.index)
+        #expect(evaluations[entry.index] == nil)
+    }
+
     @Test func `the overlay stays small although the log is never fully applied`() throws {
         let state = MemoryStore(families: CatalogFamilies.all)
         var batch = WriteBatch()

@@ -104,14 +104,17 @@ public struct Catalog: Sendable {
     /// Returns the writes of a committed entry. An empty payload, as in a new leader's first entry,
     /// only advances the applied position.
     ///
-    /// - Parameter reader: The state after the previous entry. Entries must be applied in order,
-    ///   exactly once.
+    /// - Parameters:
+    ///   - evaluation: Saves decoding the payload, if it is the one that produced it.
+    ///   - reader: The state after the previous entry. Entries must be applied in order, exactly
+    ///     once.
     /// - Throws: `StoreError` if the store fails, or the payload can't be decoded.
     public func apply(
-        payload: [UInt8], at index: LogIndex, term: Term, reading reader: any OrderedReader
+        payload: [UInt8], from evaluation: Evaluation? = nil, at index: LogIndex, term: Term,
+        reading reader: any OrderedReader
     ) throws(StoreError) -> Applied {
         var entry = RowEntry(time: AppliedPosition.start.time, batch: WriteBatch())
-        if !payload.isEmpty { entry = try Self.decode(payload, at: index) }
+        if !payload.isEmpty { entry = try Self.decode(payload, from: evaluation, at: index) }
         return try Applied(entry, at: index, term: term, reading: reader)
     }
 
@@ -133,9 +136,9 @@ public struct Catalog: Sendable {
     ///
     /// - Throws: `StoreError.corrupt` if the payload can't be decoded.
     public static func pendingWrites(
-        of payload: [UInt8], at index: LogIndex, term: Term
+        of payload: [UInt8], from evaluation: Evaluation?, at index: LogIndex, term: Term
     ) throws(StoreError) -> WriteBatch {
-        let entry = try Self.decode(payload, at: index)
+        let entry = try Self.decode(payload, from: evaluation, at: index)
         let position = AppliedPosition(index: index, term: term, time: entry.time, digest: 0)
         var batch = entry.batch
         batch.put(CatalogFamilies.rows, RowSchema.appliedKey, position.row)
@@ -144,8 +147,10 @@ public struct Catalog: Sendable {
 
     /// Skipping an unknown entry would make the replica diverge, so that is an error.
     private static func decode(
-        _ payload: [UInt8], at index: LogIndex
+        _ payload: [UInt8], from evaluation: Evaluation?, at index: LogIndex
     ) throws(StoreError) -> RowEntry {
+        // The log shares the evaluation's array, so comparing them takes no time.
+        if let evaluation, evaluation.payload == payload { return evaluation.entry }
         do throws(FormatError) { return try RowEntry(decoding: payload) } catch {
             throw .corrupt("this release cannot read log entry \(index): \(error)")
         }
