@@ -184,7 +184,8 @@ package actor MetaNode {
         self.counters = MetaCounters(registry)
         self.dutyReports = DutyReports(registry)
         self.states = GroupStates(
-            opened.groups.filter { !$0.metadata.isStateRejected }.map(\.state))
+            opened.groups.filter { !$0.metadata.isStateRejected }.map(\.state),
+            rowCacheBytes: settings.rowCacheBytes)
         self.comparison = ReplicaComparison(self.counters, services.logger)
         self.snapshotSender = SnapshotSender(settings, services, self.counters.snapshots)
         self.snapshotInstaller = SnapshotInstaller(settings, services, self.counters.snapshots)

@@ -54,6 +54,8 @@ package struct MetaSettings: Sendable {
     package var disk = DiskSpaceSettings()
     /// The memory for search indexes, which take about 110 bytes per name.
     package var searchIndexBytes = 256 << 20
+    /// The memory for the `RowCache`s of all groups together.
+    package var rowCacheBytes = 8 << 20
 
     /// The exit status after a failed write to the log or a state.
     package static let logFailureStatus: Int32 = 70

@@ -91,7 +91,9 @@ package struct NodeOptions: Sendable {
     package var memoryBytes: Int { self.memory.totalBytes }
 
     /// The size of RocksDB's block cache. A read that hits it is answered on the event loop.
-    package var databaseCacheBytes: Int { self.memory[.databaseCache] }
+    package var databaseCacheBytes: Int { self.memory[.databaseCache] - self.rowCacheBytes }
+    /// The size of the caches of rows in front of it, which have a part of the same share.
+    package var rowCacheBytes: Int { self.memory[.databaseCache] / 16 }
     package var searchIndexBytes: Int { self.memory[.searchIndexes] }
 
     /// Sets the most that each part may use. They are rarely full, and `MemoryWatch` gives whatever

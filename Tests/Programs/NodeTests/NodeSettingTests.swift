@@ -60,8 +60,8 @@ import Testing
             pools.workBytes, pools.responseBytes, pools.connectionBytes, pools.optionalBytes,
         ]
         let caches = [
-            options.searchIndexBytes, options.databaseCacheBytes, access.headCacheBytes,
-            options.edge.leaseCacheBytes,
+            options.searchIndexBytes, options.databaseCacheBytes + options.rowCacheBytes,
+            access.headCacheBytes, options.edge.leaseCacheBytes,
         ]
         expectEqual(buffers.count + caches.count, MemoryShares.Part.allCases.count)
         expectEqual(buffers.reduce(0, +), mebibytes << 20)

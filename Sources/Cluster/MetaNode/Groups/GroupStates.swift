@@ -58,10 +58,14 @@ package final class GroupStates: Sendable {
     /// Whether the states are from a copy of the data directory, and the drives may have yet to be
     /// marked as restored.
     package let mayBeRolledBack = Atomic(false)
+    private let rowCacheBytes: Int
 
-    init(_ states: [GroupState]) {
+    /// - Parameter rowCacheBytes: The memory that the states' caches of rows share equally.
+    init(_ states: [GroupState], rowCacheBytes: Int) {
+        self.rowCacheBytes = rowCacheBytes
         self.states = Mutex(
             Dictionary(uniqueKeysWithValues: states.map { ($0.group, $0) }))
+        self.divideMemory()
     }
 
     /// The groups that have a state on this node, sorted.
@@ -75,7 +79,18 @@ package final class GroupStates: Sendable {
     package subscript(group: GroupID) -> GroupState? { self.states.withLock { $0[group] } }
 
     /// Adds or replaces a group's state.
-    func put(_ state: GroupState) { self.states.withLock { $0[state.group] = state } }
+    func put(_ state: GroupState) {
+        self.states.withLock { $0[state.group] = state }
+        self.divideMemory()
+    }
 
-    func remove(_ group: GroupID) { self.states.withLock { $0[group] = nil } }
+    func remove(_ group: GroupID) {
+        self.states.withLock { $0[group] = nil }
+        self.divideMemory()
+    }
+
+    private func divideMemory() {
+        let states = self.all
+        for state in states { state.store.cache.limit(toBytes: self.rowCacheBytes / states.count) }
+    }
 }

@@ -27,8 +27,8 @@ package final class RowCache: OrderedReader {
     /// row one lookup in some hundred requests, and saves keeping track of their use.
     package static let maxBytes = 1 << 20
     private static let maxValueBytes = 16 << 10
-    /// What a row takes besides its bytes: two allocations, and its part of the table.
-    private static let overheadBytes = 192
+    /// What a row takes besides its bytes: two allocations with spare capacity, and its part of the table.
+    private static let overheadBytes = 320
 
     private struct Row {
         let family: Int
@@ -44,6 +44,7 @@ package final class RowCache: OrderedReader {
         /// with the same hash displace each other.
         var rows: [UInt64: Row] = [:]
         var sizeBytes = 0
+        var limitBytes = RowCache.maxBytes
         /// The number of writes that have ended.
         var writeCount: UInt64 = 0
         var isWriting = false
@@ -53,11 +54,15 @@ package final class RowCache: OrderedReader {
         }
 
         mutating func set(_ row: Row, _ hash: UInt64) {
-            self.sizeBytes -= self.rows.removeValue(forKey: hash)?.sizeBytes ?? 0
-            guard (row.value?.count ?? 0) <= RowCache.maxValueBytes else { return }
-            if self.sizeBytes + row.sizeBytes > RowCache.maxBytes { self.removeAll() }
-            self.rows[hash] = row
-            self.sizeBytes += row.sizeBytes
+            guard (row.value?.count ?? 0) <= RowCache.maxValueBytes else {
+                self.sizeBytes -= self.rows.removeValue(forKey: hash)?.sizeBytes ?? 0
+                return
+            }
+            let old = self.rows.updateValue(row, forKey: hash)
+            self.sizeBytes += row.sizeBytes - (old?.sizeBytes ?? 0)
+            guard self.sizeBytes > self.limitBytes else { return }
+            self.rows.removeAll(keepingCapacity: true)
+            self.sizeBytes = 0
         }
 
         mutating func follow(_ change: WriteBatch.Change) {
@@ -84,6 +89,15 @@ package final class RowCache: OrderedReader {
     package init(over store: any OrderedStore) { self.store = store }
 
     package var sizeBytes: Int { self.state.withLock { $0.sizeBytes } }
+
+    /// Keeps the cache within its share of the node's memory, and always within `maxBytes`.
+    package func limit(toBytes share: Int) {
+        self.state.withLock { state in
+            let limitBytes = min(share, Self.maxBytes)
+            if limitBytes < state.limitBytes { state.removeAll() }
+            state.limitBytes = limitBytes
+        }
+    }
 
     package func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         guard Self.covers(family) else { return try self.store.get(family, key) }

@@ -136,8 +136,10 @@ struct RowCacheTests {
         expectEqual(store.state.withLock { $0.lookups }, 3)
     }
 
-    @Test func `the cache stays within its bound although its rows grow`() throws {
+    @Test(arguments: [100_000, Int.max])
+    func `the cache stays within its share although its rows grow`(share: Int) throws {
         let cache = RowCache(over: MemoryStore(families: CatalogFamilies.all))
+        cache.limit(toBytes: share)
         let value = [UInt8](repeating: 0, count: 10_000)
         var largest = 0
         for key in 0..<200 as Range<UInt8> {
@@ -145,6 +147,7 @@ struct RowCacheTests {
             try cache.write(Self.put(key, value), .unlogged)
             largest = max(largest, cache.sizeBytes)
         }
-        expectTrue((RowCache.maxBytes / 2...RowCache.maxBytes).contains(largest), "\(largest)")
+        let limit = min(share, RowCache.maxBytes)
+        expectTrue((limit / 2...limit).contains(largest), "\(largest)")
     }
 }
