@@ -52,10 +52,13 @@ final class RocksDatabase: @unchecked Sendable {
         }
         var names = options.families.map(\.name)
         if !names.contains(Self.defaultFamily) { names.append(Self.defaultFamily) }
+        let familyOptions = names.map {
+            makeFamilyOptions(of: $0, from: rocksOptions, isLogged: options.isLogged)
+        }
+        defer { familyOptions.forEach(rocksdb_options_destroy) }
         var handles = [OpaquePointer?](repeating: nil, count: names.count)
         let opened = try withCStrings(names) { (names) throws(StoreError) -> OpaquePointer? in
-            let familyOptions = [OpaquePointer?](repeating: rocksOptions, count: names.count)
-            return try rocksCall {
+            try rocksCall {
                 isReadOnly
                     ? rocksdb_open_for_read_only_column_families(
                         rocksOptions, directory, Int32(names.count), names, familyOptions, &handles,
@@ -114,7 +117,7 @@ extension RocksDatabase {
             case .buffered: self.bufferedWrites
             case .unlogged: self.unloggedWrites
             }
-        try rocksCall { rocksdb_write(self.database, writes, changes, $0) }
+        try rocksCall { holdfast_rocksdb_write(self.database, writes, changes, $0) }
     }
 
     private func add(_ change: WriteBatch.Change, to changes: OpaquePointer?) {

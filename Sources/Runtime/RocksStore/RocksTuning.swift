@@ -56,6 +56,16 @@ struct RocksTuning: Equatable {
     static let infoLogBytes = 1 << 20
     /// The number of flush and compaction threads, shared by all stores.
     static let backgroundJobs: Int32 = 2
+
+    /// The families whose keys begin with a table or a slot, so that a new key is usually near the
+    /// last one with the same `hintPrefixBytes`. A prefix costs 300 bytes of the memtable, so hints
+    /// don't suit random keys.
+    static let hintedFamilies = ["rows", "manifests"]
+    static let hintPrefixBytes = 3
+    /// The families in which most lookups find nothing, as for a new file's name and chunk. Their
+    /// memtables have a Bloom filter of this share of their size, which is ten bits for a small row.
+    static let filteredFamilies = ["rows", "chunks"]
+    static let memtableFilterShare = 0.01
 }
 
 /// Creates the RocksDB options for a store. The caller must destroy them.
@@ -90,6 +100,21 @@ func makeRocksOptions(
     setMemory(rocksOptions, tuning)
     setCompression(rocksOptions, isLogged: options.isLogged)
     setBackground(rocksOptions)
+    return rocksOptions
+}
+
+/// Creates a family's options from those of its store. The caller must destroy them.
+func makeFamilyOptions(of name: String, from store: OpaquePointer, isLogged: Bool) -> OpaquePointer?
+{
+    let rocksOptions = rocksdb_options_create_copy(store)
+    if !isLogged, RocksTuning.hintedFamilies.contains(name) {
+        holdfast_rocksdb_hint_inserts(rocksOptions, RocksTuning.hintPrefixBytes)
+    }
+    if RocksTuning.filteredFamilies.contains(name) {
+        rocksdb_options_set_memtable_whole_key_filtering(rocksOptions, 1)
+        rocksdb_options_set_memtable_prefix_bloom_size_ratio(
+            rocksOptions, RocksTuning.memtableFilterShare)
+    }
     return rocksOptions
 }
 
