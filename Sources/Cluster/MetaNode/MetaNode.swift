@@ -185,7 +185,7 @@ package actor MetaNode {
         self.dutyReports = DutyReports(registry)
         self.states = GroupStates(
             opened.groups.filter { !$0.metadata.isStateRejected }.map(\.state),
-            rowCacheBytes: settings.rowCacheBytes)
+            rowCacheBytes: settings.log.rowCacheBytes)
         self.comparison = ReplicaComparison(self.counters, services.logger)
         self.snapshotSender = SnapshotSender(settings, services, self.counters.snapshots)
         self.snapshotInstaller = SnapshotInstaller(settings, services, self.counters.snapshots)

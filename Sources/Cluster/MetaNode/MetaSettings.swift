@@ -54,8 +54,6 @@ package struct MetaSettings: Sendable {
     package var disk = DiskSpaceSettings()
     /// The memory for search indexes, which take about 110 bytes per name.
     package var searchIndexBytes = 256 << 20
-    /// The memory for the `RowCache`s of all groups together.
-    package var rowCacheBytes = 8 << 20
 
     /// The exit status after a failed write to the log or a state.
     package static let logFailureStatus: Int32 = 70
@@ -127,6 +125,8 @@ package struct MetaLogSettings: Sendable, Equatable {
     /// A leader evaluates no more commands while its log has this many unapplied entries or bytes.
     package var overlayEntries = 256
     package var overlayBytes = 16 << 20
+    /// The memory for the `RowCache`s of all groups together.
+    package var rowCacheBytes = 8 << 20
     /// The number of invalidated names that each group keeps for edges.
     package var invalidationsKept = InvalidationRing.capacity
 

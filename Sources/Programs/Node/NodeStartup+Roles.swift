@@ -58,7 +58,7 @@ extension NodeStartup {
         settings.placement = self.options.placement
         settings.disk = self.options.disk
         settings.searchIndexBytes = self.options.searchIndexBytes
-        settings.rowCacheBytes = self.options.rowCacheBytes
+        settings.log.rowCacheBytes = self.options.rowCacheBytes
         let integrations = Integrations(
             publicURL: self.options.edge.publicURL?.description, network: self.security.outbound,
             mail: self.mail, isPaused: { self.isPausedFork || self.copyPause.original != nil },

@@ -63,7 +63,7 @@ struct RocksTuning: Equatable {
     static let hintedFamilies = ["rows", "manifests"]
     static let hintPrefixBytes = 3
     /// The families in which most lookups find nothing, as for a new file's name and chunk. Their
-    /// memtables have a Bloom filter of this share of their size, which is ten bits for a small row.
+    /// memtables have a Bloom filter of this share of their size, or ten bits for a small row.
     static let filteredFamilies = ["rows", "chunks"]
     static let memtableFilterShare = 0.01
 }

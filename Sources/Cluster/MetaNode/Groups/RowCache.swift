@@ -27,7 +27,7 @@ package final class RowCache: OrderedReader {
     /// row one lookup in some hundred requests, and saves keeping track of their use.
     package static let maxBytes = 1 << 20
     private static let maxValueBytes = 16 << 10
-    /// What a row takes besides its bytes: two allocations with spare capacity, and its part of the table.
+    /// What a row takes besides its bytes: two oversized allocations, and its part of the table.
     private static let overheadBytes = 320
 
     private struct Row {

@@ -105,7 +105,7 @@ import Wire
         }
         let kept = min(.days(days), CatalogLimits.itemTombstoneLifetime)
         try entry.add(Tables.changeTimes[tree.name, now, id.entry], now..<now + kept)
-        guard try newest != nil || entry.viewBefore.clusterVersion() >= .release04 else { return }
+        if newest == nil, try entry.viewBefore.clusterVersion() < .release04 { return }
         tree.drive.derived.newestRun = ChangeRun(first: change, retentionDays: days)
     }
 }

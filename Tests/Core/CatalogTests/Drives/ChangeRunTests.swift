@@ -84,7 +84,7 @@ import Wire
         self.world.group.pass(.seconds(60))
         for number in 0..<40 {
             if number == 3 { try self.world.confirmUpgrade() }
-            if number > 20, random.chance(0.15) { self.world.group.jump(.seconds(-3)) }
+            if number > 20, number % 6 == 0 { self.world.group.jump(.seconds(-3)) }
             let pause = number > 20 ? Int.random(in: 0...3, using: &random) * 700 : number % 2
             self.world.group.pass(.milliseconds(pause))
             let change = try self.save("\(number % 3)/\(number)")
