@@ -36,6 +36,7 @@ extension FormatError: CustomStringConvertible {
 /// µs instead of 0.8.
 public struct ByteReader: Sendable {
     @usableFromInline let bytes: ArraySlice<UInt8>
+    /// An index of `bytes`, or their end. So differences from it can't overflow.
     @usableFromInline var position: Int
 
     public init(_ bytes: [UInt8]) { self.init(bytes[...]) }
@@ -48,9 +49,9 @@ public struct ByteReader: Sendable {
 
     /// The number of bytes read so far.
     @inlinable
-    public var offset: Int { self.position - self.bytes.startIndex }
+    public var offset: Int { self.position &- self.bytes.startIndex }
     @inlinable
-    public var remaining: Int { self.bytes.endIndex - self.position }
+    public var remaining: Int { self.bytes.endIndex &- self.position }
 
     @inlinable
     public mutating func read<Number: FixedWidthInteger>(
@@ -72,8 +73,8 @@ public struct ByteReader: Sendable {
     ) throws(FormatError) -> Number {
         let size = MemoryLayout<Number>.size
         guard self.remaining >= size else { throw .truncated(offset: self.offset) }
-        let start = self.position - self.bytes.startIndex
-        self.position += size
+        let start = self.offset
+        self.position &+= size
         return self.bytes.withUnsafeBytes {
             $0.loadUnaligned(fromByteOffset: start, as: Number.self)
         }
@@ -202,10 +203,11 @@ extension String {
     /// Decodes the UTF-8 of a field, or returns `nil` if it is invalid.
     public init?(validatingBytes bytes: ArraySlice<UInt8>) {
         // Most text is ASCII, for which the standard library's generic validation is needless.
-        if bytes.allSatisfy({ $0 < 0x80 }) {
-            self.init(decoding: bytes, as: UTF8.self)
-        } else {
-            self.init(validating: bytes, as: UTF8.self)
+        let text: String? = bytes.withUnsafeBufferPointer {
+            $0.reduce(0, |) < 0x80
+                ? String(decoding: $0, as: UTF8.self) : String(validating: $0, as: UTF8.self)
         }
+        guard let text else { return nil }
+        self = text
     }
 }

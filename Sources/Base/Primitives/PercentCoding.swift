@@ -11,6 +11,14 @@ public enum PercentCoding {
     ) -> [UInt8] {
         var text: [UInt8] = []
         text.reserveCapacity(bytes.underestimatedCount)
+        Self.append(bytes, keepingSlashes: keepingSlashes, to: &text)
+        return text
+    }
+
+    /// Appends the result of `encode`.
+    @inlinable public static func append(
+        _ bytes: some Sequence<UInt8>, keepingSlashes: Bool = false, to text: inout [UInt8]
+    ) {
         for byte in bytes {
             if Self.isUnreserved(byte) || keepingSlashes && byte == UInt8(ascii: "/") {
                 text.append(byte)
@@ -20,7 +28,6 @@ public enum PercentCoding {
                 text.append(Self.digits[Int(byte & 15)])
             }
         }
-        return text
     }
 
     /// Decodes each escape once and leaves `+` unchanged. Returns `nil` if a `%` is not followed by

@@ -5,9 +5,15 @@ public enum StableHash {
     /// Stored keys depend on the result, so it must never change.
     @inlinable
     public static func of(_ bytes: some Sequence<UInt8>) -> UInt64 {
+        // Iterating over a string's UTF-8 view is several times slower than over its storage.
+        Self.mix(bytes.withContiguousStorageIfAvailable { Self.fnv($0) } ?? Self.fnv(bytes))
+    }
+
+    @inlinable
+    static func fnv(_ bytes: some Sequence<UInt8>) -> UInt64 {
         var hash: UInt64 = 0xcbf2_9ce4_8422_2325
         for byte in bytes { hash = (hash ^ UInt64(byte)) &* 0x0000_0100_0000_01b3 }
-        return Self.mix(hash)
+        return hash
     }
 
     /// Applies the finalizer of MurmurHash3, a 64-bit bijection with good avalanche.

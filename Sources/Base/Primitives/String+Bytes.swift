@@ -7,32 +7,32 @@
 /// if they aren't specialized.
 extension StringProtocol where SubSequence == Substring {
     /// Splits the text at an ASCII separator. The options are those of `Collection.split`.
-    public func splitBytes(
+    @inlinable public func splitBytes(
         separator: Unicode.Scalar, maxSplits: Int = .max, omittingEmptySubsequences: Bool = true
     ) -> [Substring] {
-        self[...].utf8.split(
-            separator: UInt8(ascii: separator), maxSplits: maxSplits,
-            omittingEmptySubsequences: omittingEmptySubsequences
-        ).map { Substring($0) }
+        self[...].split(
+            atByte: UInt8(ascii: separator), maxSplits: maxSplits,
+            omitsEmpty: omittingEmptySubsequences)
     }
 
     /// Whether the text begins with exactly the bytes of `prefix`.
     @inlinable public func hasBytePrefix(_ prefix: some StringProtocol) -> Bool {
-        self.utf8.starts(with: prefix.utf8)
+        self.withBytes { text in prefix.withBytes { text.starts(with: $0) } }
     }
 
     /// Whether the text ends with exactly the bytes of `suffix`.
     @inlinable public func hasByteSuffix(_ suffix: some StringProtocol) -> Bool {
-        self[...].utf8.suffix(suffix.utf8.count).elementsEqual(suffix.utf8)
+        self.withBytes { text in suffix.withBytes { text.suffix($0.count).elementsEqual($0) } }
     }
 
     /// Whether the text contains an ASCII character.
-    public func containsByte(_ ascii: Unicode.Scalar) -> Bool {
-        self.utf8.contains(UInt8(ascii: ascii))
+    @inlinable public func containsByte(_ ascii: Unicode.Scalar) -> Bool {
+        let byte = UInt8(ascii: ascii)
+        return self.withBytes { $0.contains(byte) }
     }
 
     /// The position of the first occurrence of an ASCII character, or `nil` if there is none.
-    public func firstByteIndex(of ascii: Unicode.Scalar) -> String.Index? {
+    @inlinable public func firstByteIndex(of ascii: Unicode.Scalar) -> String.Index? {
         self[...].utf8.firstIndex(of: UInt8(ascii: ascii))
     }
 
@@ -42,7 +42,7 @@ extension StringProtocol where SubSequence == Substring {
     }
 
     /// The path without one slash at its end.
-    public var withoutTrailingSlash: Substring {
+    @inlinable public var withoutTrailingSlash: Substring {
         self.hasByteSuffix("/") ? Substring(self[...].utf8.dropLast()) : self[...]
     }
 
@@ -51,6 +51,39 @@ extension StringProtocol where SubSequence == Substring {
     @inlinable public var fileExtension: String? {
         guard let dot = self.lastByteIndex(of: "."), dot > self.startIndex else { return nil }
         return Substring(self[dot...].utf8.dropFirst()).lowercased()
+    }
+}
+
+extension StringProtocol {
+    /// Calls `body` with the text's UTF-8. A loop over that is several times faster than one over
+    /// `utf8`, which checks the text's representation at each step.
+    @inlinable public func withBytes<Value>(_ body: (UnsafeBufferPointer<UInt8>) -> Value) -> Value
+    {
+        self.utf8.withContiguousStorageIfAvailable(body)
+            ?? Array(self.utf8).withUnsafeBufferPointer(body)
+    }
+}
+
+extension Substring {
+    @usableFromInline
+    func split(atByte separator: UInt8, maxSplits: Int, omitsEmpty: Bool) -> [Substring] {
+        let utf8 = self.utf8
+        var (parts, start) = ([Substring](), 0)
+        parts.reserveCapacity(4)
+        func addPart(endingAt end: Int) {
+            guard start < end || !omitsEmpty else { return }
+            let first = utf8.index(utf8.startIndex, offsetBy: start)
+            parts.append(Substring(utf8[first..<utf8.index(first, offsetBy: end - start)]))
+        }
+        self.withBytes { bytes in
+            for end in bytes.indices where bytes[end] == separator {
+                guard parts.count < maxSplits else { break }
+                addPart(endingAt: end)
+                start = end + 1
+            }
+            addPart(endingAt: bytes.count)
+        }
+        return parts
     }
 }
 
@@ -65,18 +98,23 @@ extension String {
 
     /// Whether the text contains exactly the bytes of a short word.
     public func containsBytes(_ word: String) -> Bool {
-        ArraySlice(self.utf8).containsBytes(ArraySlice(word.utf8))
+        self.withBytes { text in word.withBytes { text.contains(word: $0) } }
     }
 }
 
 extension ArraySlice<UInt8> {
     /// Whether the bytes contain a short word.
-    ///
-    /// The standard library's search isn't specialized, and takes half a microsecond for each byte.
     public func containsBytes(_ word: ArraySlice<UInt8>) -> Bool {
-        guard let first = word.first else { return true }
-        return self.withUnsafeBufferPointer { bytes in
-            bytes.indices.contains { bytes[$0] == first && bytes[$0...].starts(with: word) }
+        self.withUnsafeBufferPointer { bytes in
+            word.withUnsafeBufferPointer { bytes.contains(word: $0) }
         }
+    }
+}
+
+extension UnsafeBufferPointer<UInt8> {
+    /// The standard library's search isn't specialized, and takes half a microsecond for each byte.
+    fileprivate func contains(word: Self) -> Bool {
+        guard let first = word.first else { return true }
+        return self.indices.contains { self[$0] == first && self[$0...].starts(with: word) }
     }
 }

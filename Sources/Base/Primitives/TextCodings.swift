@@ -9,16 +9,32 @@ public enum Hex {
     /// specialized across modules.
     public static func encode(_ bytes: [UInt8]) -> String {
         String(unsafeUninitializedCapacity: 2 * bytes.count) { digits in
-            for (place, byte) in bytes.enumerated() {
-                digits[2 * place] = Self.lowerDigit(byte >> 4)
-                digits[2 * place + 1] = Self.lowerDigit(byte & 15)
-            }
+            Self.write(bytes, to: digits, from: 0)
             return 2 * bytes.count
         }
     }
 
-    private static func lowerDigit(_ value: UInt8) -> UInt8 {
-        value < 10 ? UInt8(ascii: "0") + value : UInt8(ascii: "a") - 10 + value
+    /// Appends the result of `encode`.
+    public static func append(_ bytes: [UInt8], to text: inout [UInt8]) {
+        let start = text.count
+        text.append(contentsOf: repeatElement(0, count: 2 * bytes.count))
+        text.withUnsafeMutableBufferPointer { Self.write(bytes, to: $0, from: start) }
+    }
+
+    private static func write(
+        _ bytes: [UInt8], to digits: UnsafeMutableBufferPointer<UInt8>, from start: Int
+    ) {
+        var place = start
+        for byte in bytes {
+            digits[place] = Self.lowerDigit(byte >> 4)
+            digits[place &+ 1] = Self.lowerDigit(byte & 15)
+            place &+= 2
+        }
+    }
+
+    /// Returns the digit for a value below 36.
+    @inlinable static func lowerDigit(_ value: UInt8) -> UInt8 {
+        value &+ (value < 10 ? UInt8(ascii: "0") : UInt8(ascii: "a") &- 10)
     }
 
     /// Decodes digits of either case. Returns `nil` for an odd length or an invalid character.

@@ -1,7 +1,7 @@
 internal import CHooks
 import Primitives
 
-/// Decides which rare paths a run forces, and which bug it plants.
+/// Decides which rare paths a run forces, and which bug it plants. It also counts costly steps.
 ///
 /// It has its own generator, so its choices don't shift the simulator's other random numbers.
 package final class SimulatedHooks {
@@ -17,6 +17,9 @@ package final class SimulatedHooks {
 
     /// The bug that every copy of an object runs into.
     package var commandBug: CommandBug?
+
+    /// How often `CountedStep.itemDecoding` was taken.
+    package private(set) var itemDecodings = 0
 
     /// Enables about a quarter of the rare paths, chosen by the seed.
     package init(seed: UInt64, bug: PlantedBug?) {
@@ -45,6 +48,7 @@ package final class SimulatedHooks {
     }
 
     private func isOn(_ hook: UInt32) -> Bool {
+        if hook == CountedStep.itemDecoding.rawValue { self.itemDecodings += 1 }
         let index = Int(hook)
         guard index < self.chances.count else {
             return hook == self.bug?.rawValue || hook == self.commandBug?.rawValue

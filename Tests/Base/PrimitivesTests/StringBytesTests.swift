@@ -22,4 +22,33 @@ import Testing
     @Test func `prefixes in different normal forms differ`() {
         #expect(!"e\u{301}/a".hasBytePrefix("\u{E9}/"))
     }
+
+    @Test(arguments: ["", "/", "a", "//a//é/", "a/b/c", "/a long name/and another/"])
+    func `a text is split like a collection of its bytes`(text: String) {
+        let part: Substring = "x/\(text)/y".dropFirst(2).dropLast(2)
+        for maxSplits in [0, 1, 2, Int.max] {
+            for omits in [false, true] {
+                let expected: [[UInt8]] = Array(text.utf8)
+                    .split(separator: 0x2f, maxSplits: maxSplits, omittingEmptySubsequences: omits)
+                    .map { Array($0) }
+                let parts = part.splitBytes(
+                    separator: "/", maxSplits: maxSplits, omittingEmptySubsequences: omits)
+                #expect(parts.map { Array($0.utf8) } == expected)
+            }
+        }
+    }
+
+    @Test(arguments: [0, 9, 10, 35, 36, 10_000_000_000_000_000_000, .max] as [UInt64])
+    func `appended digits are those of the standard library`(number: UInt64) {
+        for radix in [10, 16, 36] {
+            var text: [UInt8] = [0x78]
+            text.append(digitsOf: number, radix: UInt64(radix), width: 2)
+            #expect(text == Array(("x" + String(number, radix: radix, width: 2)).utf8))
+        }
+        for large in [UInt128(number), UInt128(number) * UInt128(number), .max - UInt128(number)] {
+            var text: [UInt8] = []
+            text.append(decimal: large)
+            #expect(text == Array(String(large).utf8))
+        }
+    }
 }
