@@ -4,68 +4,59 @@ import Primitives
 public enum ISOTime {
     /// Formats a time as `2026-11-20T09:00:00.000Z`.
     public static func text(_ time: Timestamp) -> String {
-        let at = CalendarTime(time)
-        var text = Self.seconds(at)
-        text.append(UInt8(ascii: "."))
-        Self.write(at.millisecond, 3, to: &text)
-        text.append(UInt8(ascii: "Z"))
-        return String(repairing: text)
+        Self.text { Self.append(time, to: &$0) }
     }
 
     /// Formats nanoseconds since 1970 as `2026-11-20T09:00:00.123456789Z`.
     public static func text(nanoseconds: Int64) -> String {
-        var (seconds, rest) = nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
-        if rest < 0 { (seconds, rest) = (seconds - 1, rest + 1_000_000_000) }
-        var text = Self.seconds(CalendarTime(Timestamp(milliseconds: seconds * 1_000)))
-        text.append(UInt8(ascii: "."))
-        for unit: Int64 in [1_000_000, 1_000, 1] {
-            Self.write(Int(rest / unit % 1_000), 3, to: &text)
-        }
-        text.append(UInt8(ascii: "Z"))
-        return String(repairing: text)
+        Self.text { Self.append(nanoseconds: nanoseconds, to: &$0) }
     }
 
     /// Formats a time as `2026-11-20T09:00:00Z`.
     public static func textInSeconds(_ time: Timestamp) -> String {
-        var text: [UInt8] = []
-        text.reserveCapacity(20)
-        Self.appendInSeconds(time, to: &text)
-        return String(repairing: text)
+        Self.text { Self.appendInSeconds(time, to: &$0) }
+    }
+
+    /// Appends the result of `text(_:)`.
+    public static func append(_ time: Timestamp, to text: inout [UInt8]) {
+        let at = CalendarTime(time)
+        Self.append(at, fraction: at.millisecond, as: "0000-00-00T00:00:00.000Z", to: &text)
+    }
+
+    /// Appends the result of `text(nanoseconds:)`.
+    public static func append(nanoseconds: Int64, to text: inout [UInt8]) {
+        var (seconds, rest) = nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
+        if rest < 0 { (seconds, rest) = (seconds - 1, rest + 1_000_000_000) }
+        let at = CalendarTime(Timestamp(milliseconds: seconds * 1_000))
+        Self.append(at, fraction: Int(rest), as: "0000-00-00T00:00:00.000000000Z", to: &text)
     }
 
     /// Appends the result of `textInSeconds`.
     public static func appendInSeconds(_ time: Timestamp, to text: inout [UInt8]) {
-        Self.appendSeconds(CalendarTime(time), to: &text)
-        text.append(UInt8(ascii: "Z"))
+        Self.append(CalendarTime(time), fraction: 0, as: "0000-00-00T00:00:00Z", to: &text)
     }
 
-    private static func seconds(_ at: CalendarTime) -> [UInt8] {
+    private static func text(_ append: (inout [UInt8]) -> Void) -> String {
         var text: [UInt8] = []
-        text.reserveCapacity(30)
-        Self.appendSeconds(at, to: &text)
-        return text
+        append(&text)
+        return String(repairing: text)
     }
 
-    private static func appendSeconds(_ at: CalendarTime, to text: inout [UInt8]) {
-        Self.write(at.year, 4, to: &text)
-        func write(_ mark: Unicode.Scalar, _ number: Int) {
-            text.append(UInt8(ascii: mark))
-            Self.write(number, 2, to: &text)
+    /// Appends a pattern, and fills in its digits.
+    private static func append(
+        _ at: CalendarTime, fraction: Int, as pattern: StaticString, to text: inout [UInt8]
+    ) {
+        let start = text.count
+        text.append(literal: pattern)
+        func fill(_ offset: Int, _ width: Int, _ number: Int) {
+            text.overwrite(start + offset..<start + offset + width, withDigitsOf: UInt64(number))
         }
-        write("-", at.month)
-        write("-", at.day)
-        write("T", at.hour)
-        write(":", at.minute)
-        write(":", at.second)
-    }
-
-    /// Writes a zero-padded number of two to four digits, clamped to 0...9999.
-    private static func write(_ number: Int, _ width: Int, to text: inout [UInt8]) {
-        let number = min(max(number, 0), 9_999)
-        func digit(_ number: Int) -> UInt8 { UInt8(ascii: "0") + UInt8(number % 10) }
-        if width > 3 { text.append(digit(number / 1_000)) }
-        if width > 2 { text.append(digit(number / 100)) }
-        text.append(digit(number / 10))
-        text.append(digit(number))
+        fill(0, 4, at.year)
+        fill(5, 2, at.month)
+        fill(8, 2, at.day)
+        fill(11, 2, at.hour)
+        fill(14, 2, at.minute)
+        fill(17, 2, at.second)
+        if fraction > 0 { fill(20, pattern.utf8CodeUnitCount - 21, fraction) }
     }
 }

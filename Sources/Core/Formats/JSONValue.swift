@@ -16,6 +16,9 @@ public enum JSONValue: Equatable, Sendable {
     case array([JSONValue])
     /// An object's members, in document order.
     case object([Member])
+    /// An object that a `JSONObjectWriter` has encoded, without its braces. It can only be written,
+    /// and no parser returns it.
+    case encodedObject([UInt8])
 
     @Memberwise public struct Member: Equatable, Sendable {
         @Label("_") public let name: String

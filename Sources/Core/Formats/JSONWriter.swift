@@ -9,6 +9,7 @@ extension JSONValue {
             case .null, .bool: 6
             case .number(let text), .text(let text): text.utf8.count + 3
             case .array(let elements): elements.reduce(3) { $0 + size(of: $1) }
+            case .encodedObject(let members): members.count + 3
             case .object(let members):
                 members.reduce(3) { sum, member in
                     sum + 3 + member.name.utf8.count + size(of: member.value)
@@ -25,11 +26,11 @@ extension JSONValue {
     /// The compact encoding, followed by a line feed.
     public var line: [UInt8] { self.bytes + [UInt8(ascii: "\n")] }
 
-    private func write(to bytes: inout [UInt8]) {
+    func write(to bytes: inout [UInt8]) {
         switch self {
-        case .null: bytes += "null".utf8
-        case .bool(let value): bytes += (value ? "true" : "false").utf8
-        case .number(let digits): bytes += digits.utf8
+        case .null: bytes.append(literal: "null")
+        case .bool(let value): bytes.append(literal: value ? "true" : "false")
+        case .number(let digits): bytes.append(utf8Of: digits)
         case .text(let text): Self.write(text, to: &bytes)
         case .array(let elements):
             bytes.append(UInt8(ascii: "["))
@@ -47,23 +48,35 @@ extension JSONValue {
                 member.value.write(to: &bytes)
             }
             bytes.append(UInt8(ascii: "}"))
+        case .encodedObject(let members):
+            bytes.append(UInt8(ascii: "{"))
+            bytes += members
+            bytes.append(UInt8(ascii: "}"))
         }
     }
 
-    /// Writes a string, escaping only what must be escaped (RFC 8259 §7).
     private static func write(_ text: String, to bytes: inout [UInt8]) {
         bytes.append(UInt8(ascii: "\""))
-        defer { bytes.append(UInt8(ascii: "\"")) }
-        var text = text
-        let isPlain = text.withUTF8 { characters in
-            let isPlain = characters.allSatisfy {
-                $0 >= 0x20 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\")
-            }
-            if isPlain { bytes.append(contentsOf: characters) }
-            return isPlain
+        text.withBytes { Self.escape($0, to: &bytes) }
+        bytes.append(UInt8(ascii: "\""))
+    }
+
+    /// Returns whether a text needs no escaping.
+    static func isPlain(_ text: UnsafeBufferPointer<UInt8>) -> Bool {
+        // Without an early exit, the compiler can check many bytes at once.
+        var special: UInt8 = 0
+        for byte in text {
+            special |= byte < 0x20 ? 1 : 0
+            special |= byte == UInt8(ascii: "\"") ? 1 : 0
+            special |= byte == UInt8(ascii: "\\") ? 1 : 0
         }
-        guard !isPlain else { return }
-        for byte in text.utf8 {
+        return special == 0
+    }
+
+    /// Writes a string's content, escaping only what must be escaped (RFC 8259 §7).
+    static func escape(_ text: UnsafeBufferPointer<UInt8>, to bytes: inout [UInt8]) {
+        guard !Self.isPlain(text) else { return bytes.append(contentsOf: text) }
+        for byte in text {
             switch byte {
             case UInt8(ascii: "\""), UInt8(ascii: "\\"): bytes += [UInt8(ascii: "\\"), byte]
             case 0x08: bytes += "\\b".utf8

@@ -105,20 +105,16 @@ public struct XMLWriter: Sendable {
         self.element(name) { $0.text(text) }
     }
 
-    public mutating func element(_ name: StaticString, utf8 text: some Sequence<UInt8>) {
-        self.append("<")
-        self.append(name)
-        self.append(">")
-        self.escape(text)
-        self.close(name)
+    public mutating func element(_ name: StaticString, utf8 text: [UInt8]) {
+        self.element(name) { xml in text.withUnsafeBufferPointer { xml.text($0) } }
     }
 
     public mutating func element(_ name: StaticString, _ number: some BinaryInteger) {
-        self.element(name, utf8: "\(number)".utf8)
+        self.element(name, number.description)
     }
 
     public mutating func element(_ name: StaticString, _ flag: Bool) {
-        self.element(name, utf8: (flag ? "true" : "false").utf8)
+        self.element(name) { $0.append(flag ? "true" : "false") }
     }
 
     // MARK: Elements with computed names
@@ -126,7 +122,7 @@ public struct XMLWriter: Sendable {
     /// Writes an element that contains escaped text. `name` must be a valid XML name.
     public mutating func element(named name: String, _ text: String) {
         self.bytes += "<\(name)>".utf8
-        self.escape(text.utf8)
+        self.text(text)
         self.bytes += "</\(name)>".utf8
     }
 
@@ -190,7 +186,7 @@ public struct XMLWriter: Sendable {
         self.append(">")
         self.contents(of: element)
         self.append("</")
-        self.append(utf8Of: element.name)
+        self.bytes.append(utf8Of: element.name)
         self.append(">")
     }
 
@@ -207,18 +203,17 @@ public struct XMLWriter: Sendable {
     }
 
     /// Writes escaped text.
-    public mutating func text(_ text: String) {
-        var text = text
-        text.withUTF8 { bytes in
-            // Copy at once what precedes the first byte that `escape` may have to look at.
-            let end = bytes.firstIndex(where: Self.isSpecial) ?? bytes.count
-            self.append(UnsafeBufferPointer(rebasing: bytes[..<end]))
-            self.escape(UnsafeBufferPointer(rebasing: bytes[end...]))
-        }
+    public mutating func text(_ text: String) { text.withBytes { self.text($0) } }
+
+    private mutating func text(_ bytes: UnsafeBufferPointer<UInt8>) {
+        // Copy at once what precedes the first byte that `escape` may have to look at.
+        let end = bytes.firstIndex(where: Self.isSpecial) ?? bytes.count
+        self.bytes.append(contentsOf: UnsafeBufferPointer(rebasing: bytes[..<end]))
+        if end < bytes.count { self.escape(UnsafeBufferPointer(rebasing: bytes[end...])) }
     }
 
     /// Writes markup without escaping. It must be well-formed, such as a result of `fragment`.
-    public mutating func raw(_ markup: String) { self.append(utf8Of: markup) }
+    public mutating func raw(_ markup: String) { self.bytes.append(utf8Of: markup) }
 
     /// Writes literal markup.
     public mutating func literal(_ markup: StaticString) { self.append(markup) }
@@ -228,7 +223,7 @@ public struct XMLWriter: Sendable {
 
     private mutating func attribute(_ name: String, _ value: String) {
         self.append(" ")
-        self.append(utf8Of: name)
+        self.bytes.append(utf8Of: name)
         self.append("=\"")
         self.text(value)
         self.append("\"")
@@ -236,28 +231,14 @@ public struct XMLWriter: Sendable {
 
     private mutating func append(_ name: String, prefix: String?) {
         if let prefix {
-            self.append(utf8Of: prefix)
+            self.bytes.append(utf8Of: prefix)
             self.append(":")
         }
-        self.append(utf8Of: name)
-    }
-
-    private mutating func append(utf8Of text: String) {
-        var text = text
-        text.withUTF8 { self.append($0) }
+        self.bytes.append(utf8Of: name)
     }
 
     @inline(__always)
-    private mutating func append(_ text: StaticString) {
-        self.append(UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
-    }
-
-    /// Most appends are of one bracket, for which copying a buffer is several times slower.
-    @inline(__always)
-    private mutating func append(_ bytes: UnsafeBufferPointer<UInt8>) {
-        guard bytes.count == 1 else { return self.bytes.append(contentsOf: bytes) }
-        self.bytes.append(bytes[0])
-    }
+    private mutating func append(_ text: StaticString) { self.bytes.append(literal: text) }
 
     /// Returns whether a byte may need escaping, or begins U+FFFE or U+FFFF.
     private static func isSpecial(_ byte: UInt8) -> Bool {
@@ -267,7 +248,7 @@ public struct XMLWriter: Sendable {
         }
     }
 
-    private mutating func escape(_ text: some Sequence<UInt8>) {
+    private mutating func escape(_ text: UnsafeBufferPointer<UInt8>) {
         let replaces = self.invalidCharacters == .replace
         var lastTwo: (UInt8, UInt8) = (0, 0)
         for byte in text {

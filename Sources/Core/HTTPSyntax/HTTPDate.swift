@@ -19,29 +19,19 @@ public enum HTTPDate {
 
     /// Appends the formatted time to `bytes`.
     public static func append(_ time: Timestamp, to bytes: inout [UInt8]) {
-        let date = CalendarTime(time)
-        bytes.append(contentsOf: self.weekdays[date.weekday].utf8.prefix(3))
-        bytes.append(ByteClass.comma)
-        bytes.append(ByteClass.space)
-        Self.append(date.day, digits: 2, then: ByteClass.space, to: &bytes)
-        bytes.append(contentsOf: self.months[date.month - 1].utf8)
-        bytes.append(ByteClass.space)
-        Self.append(date.year, digits: 4, then: ByteClass.space, to: &bytes)
-        Self.append(date.hour, digits: 2, then: ByteClass.colon, to: &bytes)
-        Self.append(date.minute, digits: 2, then: ByteClass.colon, to: &bytes)
-        Self.append(date.second, digits: 2, then: ByteClass.space, to: &bytes)
-        bytes.append(contentsOf: "GMT".utf8)
-    }
-
-    private static func append(
-        _ number: Int, digits: Int, then end: UInt8, to bytes: inout [UInt8]
-    ) {
-        var divisor = digits == 4 ? 1000 : 10
-        while divisor > 0 {
-            bytes.append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: number / divisor % 10))
-            divisor /= 10
+        let (date, start) = (CalendarTime(time), bytes.count)
+        self.weekdays[date.weekday].withBytes { bytes += UnsafeBufferPointer(rebasing: $0[..<3]) }
+        bytes.append(literal: ", 00 ")
+        bytes.append(utf8Of: self.months[date.month - 1])
+        bytes.append(literal: " 0000 00:00:00 GMT")
+        func fill(_ offset: Int, _ width: Int, _ number: Int) {
+            bytes.overwrite(start + offset..<start + offset + width, withDigitsOf: UInt64(number))
         }
-        bytes.append(end)
+        fill(5, 2, date.day)
+        fill(12, 4, date.year)
+        fill(17, 2, date.hour)
+        fill(20, 2, date.minute)
+        fill(23, 2, date.second)
     }
 
     /// Parses an IMF-fixdate or either of the two obsolete formats. Returns `nil` for other text

@@ -75,7 +75,7 @@ public struct IdentityClaims: Sendable {
             case .text(let name): return name.isEmpty ? [] : [name]
             case .object(let members): return members.map(\.name)
             case .number(let id): return [id]
-            case .null, .bool, nil: continue
+            case .null, .bool, .encodedObject, nil: continue
             }
         }
         // Keycloak, which marks its tokens with this `typ`, omits an empty list. Whoever has left

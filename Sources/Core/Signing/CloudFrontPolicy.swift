@@ -96,7 +96,7 @@ public struct CloudFrontPolicy: Equatable, Sendable {
         case .array(let elements): elements.allSatisfy(Self.hasOnlyWholeNumbers)
         case .text: true
         case .number(let digits): digits.first != "-" && Int64(digits) != nil
-        case .bool, .null: false
+        case .bool, .null, .encodedObject: false
         }
     }
 

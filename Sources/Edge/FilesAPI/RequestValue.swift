@@ -30,7 +30,7 @@ enum RequestValue {
     /// Checks the length of every string and array in a body, which bounds the cost of decoding it.
     static func checkLimits(of value: JSONValue, named name: String = "body") throws {
         switch value {
-        case .null, .bool, .number: break
+        case .null, .bool, .number, .encodedObject: break
         case .text(let text):
             try self.check(text, name, maxBytes: self.maxBytes[name] ?? self.defaultMaxBytes)
         case .array(let values):

@@ -35,7 +35,7 @@ struct RequestParameters {
             case .text(let text), .number(let text): self.values[name] = text
             case .bool(let flag): self.values[name] = "\(flag)"
             case .null: self.values[name] = ""
-            case .array, .object:
+            case .array, .object, .encodedObject:
                 self.values[name] = String(repairing: member.value.bytes)
             }
         }

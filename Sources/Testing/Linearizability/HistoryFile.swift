@@ -128,7 +128,7 @@ package struct HistoryFile {
     /// Sorts the members of objects, whose order means nothing. The parser limits the depth.
     private static func normalized(_ value: JSONValue) -> JSONValue {
         switch value {
-        case .null, .bool, .number, .text: value
+        case .null, .bool, .number, .text, .encodedObject: value
         case .array(let elements): .array(elements.map(Self.normalized))
         case .object(let members):
             .object(

@@ -39,6 +39,17 @@ import Testing
         #expect(Self.read(text) == nil)
     }
 
+    @Test(arguments: ["", "é", "a\"\\\n\u{1}b"])
+    func `an object that is written member by member has the same bytes`(text: String) {
+        var object = JSONObjectWriter(capacityBytes: 0)
+        #expect(Self.write(object.value) == "{}")
+        object.add("a", text: { $0 += text.utf8 })
+        object.add("b", plain: { $0.append(0x31) })
+        object.add("c", [.null, .text(text)])
+        let expected: JSONValue = ["a": .text(text), "b": "1", "c": [.null, .text(text)]]
+        #expect(Self.write([object.value, true]) == Self.write([expected, true]))
+    }
+
     @Test(arguments: [1, 16, 17, 40])
     func `a duplicate name is detected in objects of any size`(count: Int) {
         let members = (0..<count).map { #""\#($0)":1"# }.joined(separator: ",")

@@ -59,7 +59,7 @@ extension Refusal {
             xml.element("Code", code ?? self.s3Code)
             xml.element("Message", self.message)
             for detail in self.details { xml.element(named: detail.name, detail.value) }
-            xml.element("Resource", utf8: resource)
+            xml.element("Resource", utf8: Array(resource))
             xml.element("RequestId", id.text)
             xml.element("HostId", id.host)
         }

@@ -240,7 +240,7 @@ extension JSONValue {
     /// Writes the value in the XML form of OCS, for clients that don't ask for JSON.
     private func write(to xml: inout XMLWriter) {
         switch self {
-        case .null, .bool(false): break
+        case .null, .bool(false), .encodedObject: break
         case .bool(true): xml.text("1")
         case .number(let text), .text(let text): xml.text(text)
         case .array(let values):

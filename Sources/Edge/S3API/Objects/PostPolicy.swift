@@ -122,7 +122,7 @@ package struct PostPolicy: Equatable, Sendable {
                     let condition = Self.readCondition(name.lowercased(), parts[1], parts[2])
                 else { return nil }
                 conditions.append(condition)
-            case .null, .bool, .number, .text: return nil
+            case .null, .bool, .number, .text, .encodedObject: return nil
             }
         }
         return conditions

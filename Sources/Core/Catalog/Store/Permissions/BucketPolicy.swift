@@ -250,7 +250,7 @@ extension JSONValue {
                 throw PolicyError("Policy variables are not supported: \(text)")
             case .text(let text), .number(let text): return text
             case .bool(let flag): return "\(flag)"
-            case .null, .array, .object:
+            case .null, .array, .object, .encodedObject:
                 throw PolicyError("\(name) must be a string or a list of strings")
             }
         }
