@@ -153,7 +153,7 @@ extern const int32_t __start_swift5_type_metadata[], __stop_swift5_type_metadata
 struct descriptor { uint32_t flags; int32_t parent, name, accessor; };
 struct response { const void *metadata; size_t state; };
 typedef __attribute__((swiftcall)) struct response (*accessor)(size_t request);
-enum { kind_mask = 0x1f, kind_struct = 17, kind_enum = 18, is_generic = 0x80 };
+enum { kind_mask = 0x1f, kind_class = 16, kind_struct = 17, kind_enum = 18, is_generic = 0x80 };
 
 size_t holdfast_fuzz_type_count(void) {
     return (size_t)(__stop_swift5_type_metadata - __start_swift5_type_metadata);
@@ -165,7 +165,7 @@ const void *holdfast_fuzz_type(size_t index) {
     const void *place = (const char *)record + (*record & ~3);
     const struct descriptor *type = *record & 1 ? *(const void *const *)place : place;
     uint32_t kind = type->flags & kind_mask;
-    if (kind != kind_struct && kind != kind_enum) return NULL;
+    if (kind != kind_class && kind != kind_struct && kind != kind_enum) return NULL;
     if (type->flags & is_generic || type->accessor == 0) return NULL;
     return ((accessor)((uintptr_t)&type->accessor + (intptr_t)type->accessor))(0).metadata;
 }

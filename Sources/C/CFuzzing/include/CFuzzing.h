@@ -46,8 +46,8 @@ typedef struct holdfast_framing (*holdfast_framer)(
     bool is_request, const unsigned char *bytes, size_t count, unsigned char *body);
 holdfast_framer holdfast_fuzz_load_framer(const char *path);
 
-// The number of the program's type records, and the metadata of one if it is a struct or an enum
-// that is not generic, or else NULL.
+// The number of the program's type records, and the metadata of one if it is a class, struct or
+// enum that is not generic, or else NULL.
 size_t holdfast_fuzz_type_count(void);
 const void *holdfast_fuzz_type(size_t index);
 

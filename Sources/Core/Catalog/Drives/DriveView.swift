@@ -278,9 +278,8 @@ extension DriveView {
 
     /// Puts a file's verdict into an item that is part of an answer.
     func addVerdict(to item: inout Item, under policy: ScanPolicy?) throws(StoreError) {
-        guard policy != nil, var file = item.file else { return }
-        file.scan = try self.scanStatus(of: file, under: policy)
-        item.content = .file(file)
+        guard policy != nil, let file = item.file else { return }
+        item.content = .file(file.with(try self.scanStatus(of: file, under: policy)))
     }
 }
 

@@ -31,7 +31,7 @@ import Wire
             var version = try row.value()
             guard self.includesHidden || version.isReadable(by: self.subject, with: target.access)
             else { return nil }
-            version.file.scan = try drive.scanStatus(of: version.file, under: policy)
+            version.file = version.file.with(try drive.scanStatus(of: version.file, under: policy))
             guard self.includesReaders, version.readers.isEmpty else { return version }
             if known == nil { known = try self.otherReaders(of: target.path.items, in: drive) }
             let others = known ?? []

@@ -2,48 +2,114 @@ import Primitives
 import Wire
 
 /// A file or folder in a drive.
-@Wire public struct Item: WireMessage, Equatable {
-    public let number: ItemNumber
+///
+/// It is a value, but copies share their fields until one changes. Queries and APIs pass an item on
+/// a dozen times, and copying all fields each time would be a third of a listing's cost.
+public struct Item: WireMessage, Equatable {
+    /// Only `uniqueBox` gives write access, so a box that is shared never changes. Accesses can't
+    /// overlap either, since they go through the item.
+    private final class Box: @unchecked Sendable {
+        @exclusivity(unchecked) var fields: ItemFields
+
+        init(_ fields: ItemFields) { self.fields = fields }
+    }
+
+    private var box: Box
+
+    public var number: ItemNumber { self.box.fields.number }
     /// The parent folder, or the folder that the item was deleted from.
-    public internal(set) var folder: ItemNumber
-    /// `nil` for the root, whose empty name isn't valid anywhere else.
-    private var storedName: ItemName?
-    public internal(set) var created: Timestamp
+    public internal(set) var folder: ItemNumber {
+        get { self.box.fields.folder }
+        set { self.uniqueBox().fields.folder = newValue }
+    }
+    public internal(set) var name: ItemName {
+        get { self.box.fields.storedName ?? .root }
+        set {
+            let name = self.number == .root ? nil : newValue
+            self.uniqueBox().fields.storedName = name
+        }
+    }
+    public internal(set) var created: Timestamp {
+        get { self.box.fields.created }
+        set { self.uniqueBox().fields.created = newValue }
+    }
     /// When the item itself last changed.
-    public internal(set) var updated: Timestamp
-    public internal(set) var updatedBy: UserName
+    public internal(set) var updated: Timestamp {
+        get { self.box.fields.updated }
+        set { self.uniqueBox().fields.updated = newValue }
+    }
+    public internal(set) var updatedBy: UserName {
+        get { self.box.fields.updatedBy }
+        set { self.uniqueBox().fields.updatedBy = newValue }
+    }
     /// The change number of the last change to the item itself. Change numbers are unique within a
     /// drive.
-    public internal(set) var revision: VersionID
+    public internal(set) var revision: VersionID {
+        get { self.box.fields.revision }
+        set { self.uniqueBox().fields.revision = newValue }
+    }
     /// The change number of the last change to the item or any descendant.
-    public private(set) var change: VersionID
+    public var change: VersionID { self.box.fields.change }
     /// The item's position in its parent's change index. It equals `change`, except that it may lag
     /// for a folder, so that a busy folder is rarely reindexed.
-    private(set) var listedChange: VersionID
-    public internal(set) var content: Content
-    public internal(set) var state: State = .present
+    var listedChange: VersionID { self.box.fields.listedChange }
+    public internal(set) var content: Content {
+        get { self.box.fields.content }
+        set { self.uniqueBox().fields.content = newValue }
+    }
+    public internal(set) var state: State {
+        get { self.box.fields.state }
+        set { self.uniqueBox().fields.state = newValue }
+    }
     /// When the item was last moved into a location that more users can see. Its earlier history is
     /// hidden from them.
-    var shared: DriveMoment?
+    var shared: DriveMoment? {
+        get { self.box.fields.shared }
+        set { self.uniqueBox().fields.shared = newValue }
+    }
     /// When the item was last moved, renamed or restored, or `nil` if it never was.
-    var moved: Timestamp?
+    var moved: Timestamp? {
+        get { self.box.fields.moved }
+        set { self.uniqueBox().fields.moved = newValue }
+    }
     /// The change numbers at `created` and `placed`. They order history; times can go back.
-    let createdChange: VersionID
-    var placedChange: VersionID
+    var createdChange: VersionID { self.box.fields.createdChange }
+    var placedChange: VersionID {
+        get { self.box.fields.placedChange }
+        set { self.uniqueBox().fields.placedChange = newValue }
+    }
     /// When a folder last got another parent or was restored, or `nil` if it never did.
-    var arrivedChange: VersionID?
+    var arrivedChange: VersionID? {
+        get { self.box.fields.arrivedChange }
+        set { self.uniqueBox().fields.arrivedChange = newValue }
+    }
     /// A folder's client-defined properties, opaque to the catalog. A file's properties are stored
     /// in its attributes.
-    @Limit(CatalogLimits.folderPropertyBytes) public internal(set) var properties: [UInt8] = []
+    public internal(set) var properties: [UInt8] {
+        get { self.box.fields.properties }
+        set { self.uniqueBox().fields.properties = newValue }
+    }
     /// How long the item stays in the trash, or `nil` if it was never deleted.
-    var retentionDays: UInt16?
+    var retentionDays: UInt16? {
+        get { self.box.fields.retentionDays }
+        set { self.uniqueBox().fields.retentionDays = newValue }
+    }
     /// Like `FileDetails.isOwnerOnly`, for a folder.
-    public internal(set) var isOwnerOnly: Bool = false
+    public internal(set) var isOwnerOnly: Bool {
+        get { self.box.fields.isOwnerOnly }
+        set { self.uniqueBox().fields.isOwnerOnly = newValue }
+    }
     /// Whether a move to another drive has begun to revoke its links and grants since it last
     /// changed. See `RevokeNestedShareLinks`.
-    var isLeaving: Bool = false
+    var isLeaving: Bool {
+        get { self.box.fields.isLeaving }
+        set { self.uniqueBox().fields.isLeaving = newValue }
+    }
     /// The job that created the item, unless somebody else has changed the item itself since.
-    public internal(set) var job: JobMark?
+    public internal(set) var job: JobMark? {
+        get { self.box.fields.job }
+        set { self.uniqueBox().fields.job = newValue }
+    }
 
     /// The data specific to a folder or a file.
     @Wire public enum Content: WireMessage, Equatable {
@@ -65,39 +131,47 @@ import Wire
         _ number: ItemNumber, in folder: ItemNumber, _ name: ItemName, at time: Timestamp,
         by user: UserName, _ change: VersionID, _ content: Content
     ) {
-        self.number = number
-        self.folder = folder
-        self.storedName = number == .root ? nil : name
-        self.created = time
-        self.createdChange = change
-        self.placedChange = change
-        self.updated = time
-        self.updatedBy = user
-        self.revision = change
-        self.change = change
-        self.listedChange = change
-        self.content = content
+        self.box = Box(
+            ItemFields(
+                number: number, folder: folder, storedName: number == .root ? nil : name,
+                created: time, updated: time, updatedBy: user, revision: change, change: change,
+                listedChange: change, content: content, createdChange: change, placedChange: change
+            ))
     }
 
-    public internal(set) var name: ItemName {
-        get { self.storedName ?? .root }
-        set { self.storedName = self.number == .root ? nil : newValue }
+    public init(from reader: inout ByteReader) throws(FormatError) {
+        CountedStep.itemDecoding.count()
+        self.box = Box(try ItemFields(from: &reader))
+    }
+
+    public func encode(into writer: inout ByteWriter) { self.box.fields.encode(into: &writer) }
+
+    public static func == (a: Item, b: Item) -> Bool {
+        a.box === b.box || a.box.fields == b.box.fields
+    }
+
+    /// Returns the box, after copying it if another item shares it.
+    private mutating func uniqueBox() -> Box {
+        if !isKnownUniquelyReferenced(&self.box) { self.box = Box(self.box.fields) }
+        return self.box
     }
 
     /// Records a change to the item itself.
     mutating func recordChange(_ change: VersionID) {
-        self.revision = change
-        self.change = change
-        self.listedChange = change
-        self.isLeaving = false
+        let box = self.uniqueBox()
+        box.fields.revision = change
+        box.fields.change = change
+        box.fields.listedChange = change
+        box.fields.isLeaving = false
     }
 
     /// Records a change to a descendant.
     mutating func recordChange(below change: VersionID) {
-        self.change = change
-        self.isLeaving = false
-        if change.entry > self.listedChange.entry + CatalogLimits.changeDelay {
-            self.listedChange = change
+        let box = self.uniqueBox()
+        box.fields.change = change
+        box.fields.isLeaving = false
+        if change.entry > box.fields.listedChange.entry + CatalogLimits.changeDelay {
+            box.fields.listedChange = change
         }
     }
 
@@ -147,6 +221,32 @@ import Wire
     /// The number of folder levels that the item occupies: 0 for a file, 1 for a folder without
     /// subfolders.
     var height: Int { self.sums.map { $0.height + 1 } ?? 0 }
+}
+
+/// What an item's row stores. `Item` explains each field.
+@Wire private struct ItemFields: Equatable {
+    let number: ItemNumber
+    var folder: ItemNumber
+    /// `nil` for the root, whose empty name isn't valid anywhere else.
+    var storedName: ItemName?
+    var created: Timestamp
+    var updated: Timestamp
+    var updatedBy: UserName
+    var revision: VersionID
+    var change: VersionID
+    var listedChange: VersionID
+    var content: Item.Content
+    var state: Item.State = .present
+    var shared: DriveMoment?
+    var moved: Timestamp?
+    let createdChange: VersionID
+    var placedChange: VersionID
+    var arrivedChange: VersionID?
+    @Limit(CatalogLimits.folderPropertyBytes) var properties: [UInt8] = []
+    var retentionDays: UInt16?
+    var isOwnerOnly: Bool = false
+    var isLeaving: Bool = false
+    var job: JobMark?
 
     private var isWellFormed: Bool { self.storedName != nil || self.number == .root }
 }
@@ -231,64 +331,5 @@ extension UInt64 {
             ? self.subtractingReportingOverflow(difference.magnitude)
             : self.addingReportingOverflow(difference.magnitude)
         return isOver ? (difference < 0 ? 0 : .max) : sum
-    }
-}
-
-/// A file's content and its client-supplied metadata.
-@Wire public struct StoredFile: WireMessage, Equatable {
-    public let head: ObjectHead
-    public internal(set) var details: FileDetails
-    /// The verdict on the content. It is never stored here: only the answers of `ItemQuery`,
-    /// `ChildrenQuery` and `FileVersionsQuery` have it.
-    public internal(set) var scan: ScanStatus?
-}
-
-/// Client-supplied metadata of a file. The catalog stores it without interpreting it.
-@Wire public struct FileDetails: WireMessage, Equatable {
-    /// The file's modification time on the client, in nanoseconds since 1970.
-    public var modifiedNanoseconds: Int64?
-    /// `nil` if no writer has declared it, which most protocols can't.
-    public var isExecutable: Bool?
-    /// Whether only the file's owner on a device may access it. It has no effect on sharing.
-    public var isOwnerOnly: Bool?
-    /// Whether the file is a symbolic link. Its content is then the link's target.
-    public var isSymbolicLink = false
-    /// The SHA-256 of the SHA-256s of each 4 MiB block (Dropbox, "Content hash"), as an edge
-    /// computed it. It is `nil` if that would have meant reading a large file back.
-    @Limit(32...32) public var contentHash: [UInt8]?
-    /// The unverified name of whoever sent the file through a file request, or `nil` if a user
-    /// stored it. At most `maxSenderBytes`.
-    @Limit(Self.maxSenderBytes) public var sender: String?
-    /// Who saved the content. No client supplies it: the drive fills it in, unless the content was
-    /// moved or restored and already has an author.
-    public var author: UserName?
-    /// When the file was created on the client, in seconds since 1970, if it has said so.
-    public var createdSeconds: Int64?
-    /// See `StoredFile.fingerprintStatus`.
-    public var fingerprint: DeclaredFingerprint?
-    /// The SHA-256 of the SHA-256s of the parts that the file was uploaded in, as edges computed
-    /// them.
-    @Limit(32...32) public var partListHash: [UInt8]?
-    /// Whether the hashes above, and those of the file's parts, are right.
-    public var hashState: HashState = .unchecked
-    /// How the client has compressed the content, such as `gzip`. The drive stores and serves it as
-    /// it is.
-    @Limit(Self.maxCompressionBytes) public var compression: String?
-    /// See `StoredFile.hashProgress`, for a file without a declared fingerprint.
-    public internal(set) var hashProgress: HashProgress?
-    /// How a text is decoded, or `nil` if that is left to `DecodedText`.
-    public var encoding: ChosenEncoding?
-    /// Whether the uploader has asked that virus scanning treat the content as a stranger's.
-    public var isUntrusted = false
-
-    public static let maxSenderBytes = 100
-    public static let maxCompressionBytes = 32
-
-    /// Takes what describes the bytes from a file that has the same ones.
-    public mutating func describeContent(as other: FileDetails) {
-        (self.contentHash, self.partListHash) = (other.contentHash, other.partListHash)
-        (self.hashState, self.compression) = (other.hashState, other.compression)
-        (self.fingerprint, self.hashProgress) = (other.fingerprint, other.hashProgress)
-        self.encoding = other.encoding
     }
 }

@@ -210,13 +210,12 @@ extension DriveTree {
         by subject: Subject, number: ItemNumber? = nil, sharedBytes: UInt64 = 0,
         mayBeAtomicSave: Bool = true, keepsVersion: Bool = true
     ) throws(StoreError) -> DriveOutcome {
-        var file = file
-        file.details.author = file.details.author ?? subject.user
+        var file = file.withDetails { $0.author = $0.author ?? subject.user }
         // Copying another user's file doesn't make their declaration one's own.
-        if file.fingerprintStatus != .verified,
-            file.details.fingerprint?.user != file.details.author
+        if let declared = file.details.fingerprint, declared.user != file.details.author,
+            file.fingerprintStatus != .verified
         {
-            file.details.fingerprint = nil
+            file = file.withDetails { $0.fingerprint = nil }
         }
         if let old = found.item?.file {
             let isCopy = self.entry.command is CopyFile || self.entry.command is MoveItem

@@ -113,8 +113,8 @@ import Wire
     private func touch(
         _ target: AuthorizedItem, _ old: StoredFile, _ row: inout EditingRow, in tree: DriveTree
     ) throws -> DriveOutcome {
-        var (item, file) = (target.item, old)
-        file.details.encoding = self.file.details.encoding ?? old.details.encoding
+        var item = target.item
+        let file = old.withDetails { $0.encoding = self.file.details.encoding ?? $0.encoding }
         item.content = .file(file)
         item.recordChange(tree.entry.version)
         try tree.editing.releaseState(of: &row)
@@ -150,7 +150,7 @@ import Wire
             as: ManifestID(entry.version), isInline: self.content.manifest.isInline,
             attributes: ObjectAttributes(contentType: self.mediaType(of: old)), in: tree)
         let head = file.head
-        file.details.encoding = file.details.encoding ?? old.details.encoding
+        file = file.withDetails { $0.encoding = $0.encoding ?? old.details.encoding }
         try entry.manifests.add(self.content, as: head.manifest, in: self.drive)
 
         var (subject, next) = (self.subject, run ?? EditingRow.Run(start: entry.now))

@@ -70,11 +70,11 @@ extension DriveTree {
     /// - Returns: Whether it did.
     func adoptHashes(of number: ItemNumber) throws(StoreError) -> Bool {
         guard self.drive.derived.coverage.checksHashes, let before = try self.view.item(number),
-            var file = before.file, file.details.hashState == .unchecked, file.hasTrustedHashes,
+            let file = before.file, file.details.hashState == .unchecked, file.hasTrustedHashes,
             file.head.sha256 != nil
         else { return false }
-        file.details.hashState = .sound
-        self.replace(before, with: before.with(\.content, .file(file)))
+        let sound = file.withDetails { $0.hashState = .sound }
+        self.replace(before, with: before.with(\.content, .file(sound)))
         return true
     }
 }

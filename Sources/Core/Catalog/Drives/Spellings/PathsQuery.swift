@@ -32,6 +32,8 @@ private struct PathListing {
     private var end: ListStart
     /// The most recent common prefix. Further paths with this prefix add nothing to the page.
     private var lastCommonPrefix: [UInt8]?
+    /// A path that no file which is still to be listed precedes.
+    private var lowerBound: [UInt8]
 
     private static let slash = UInt8(ascii: "/")
     /// No UTF-8 contains this byte, so a prefix with it sorts after all texts with that prefix.
@@ -45,6 +47,7 @@ private struct PathListing {
         self.isIndexed = isIndexed
         self.budget = PageBudget(list.limit, in: drive.view)
         self.end = list.start
+        self.lowerBound = Self.lowerBound(of: list, after: nil)
     }
 
     private struct Child {
@@ -70,11 +73,13 @@ private struct PathListing {
             }
             guard !KeyOrder.precedes(upper, bound), let item = try children.first(from: bound)
             else { return true }
-            let child = Child(path: path + item.spelling, item: item)
+            let spelling = item.spelling
+            let child = Child(path: path + spelling, item: item)
             if self.mayList(child.path, isFolder: item.isFolder), try !self.add(child) {
                 return false
             }
-            bound = item.spelling + [0]
+            bound.replaceSubrange(bound.indices, with: spelling)
+            bound.append(0)
         }
     }
 
@@ -86,9 +91,10 @@ private struct PathListing {
                 CatalogLimits.objectKeyBytes.contains(common.count)
             else { return true }
             self.lastCommonPrefix = common
+            self.lowerBound = Self.lowerBound(of: self.list, after: common)
             guard try self.hasPathsAfterStart(below: common) else { return true }
             guard self.hasCapacity() else { return false }
-            self.budget.step(adding: .commonPrefix(common), to: &self.page.items)
+            self.append(.commonPrefix(common))
             self.end = .afterPrefix(common)
             return true
         }
@@ -108,9 +114,13 @@ private struct PathListing {
             ?? ListedObject(
                 key: key, version: item.revision, size: 0, modified: item.updated,
                 etag: emptyETag, checksums: [])
-        self.budget.step(adding: .entry(object), to: &self.page.items)
+        self.append(.entry(object))
         self.end = .after(child.path)
         return true
+    }
+
+    private mutating func append(_ key: ListedKey<ListedObject>) {
+        self.budget.step(adding: key, sizeBytes: key.sizeBytes, to: &self.page.items)
     }
 
     /// Returns whether any path with the common prefix sorts after the start key, which may itself
@@ -135,11 +145,10 @@ private struct PathListing {
         return false
     }
 
-    /// A path that no file which is still to be listed precedes.
-    private var lowerBound: [UInt8] {
-        var bounds = [self.list.prefix]
-        if let lastCommonPrefix { bounds.append(lastCommonPrefix + Self.endBytes) }
-        switch self.list.start {
+    private static func lowerBound(of list: ListObjects, after commonPrefix: [UInt8]?) -> [UInt8] {
+        var bounds = [list.prefix]
+        if let commonPrefix { bounds.append(commonPrefix + Self.endBytes) }
+        switch list.start {
         case .beginning: break
         case .after(let key): bounds.append(key)
         case .afterPrefix(let passed): bounds.append(passed + Self.endBytes)

@@ -55,7 +55,8 @@ private struct ForwardSearch<Key: KeyFormat, Value> {
         if let cursor {
             guard let found, KeyOrder.precedes(found.suffix, bound) else { return self.found }
             // A step is much cheaper than a seek.
-            if bound != found.suffix + [0] { cursor.seek(self.rows.from(prefix + bound)) }
+            let isNext = bound.last == 0 && bound.dropLast().elementsEqual(found.suffix)
+            if !isNext { cursor.seek(self.rows.from(prefix + bound)) }
         } else {
             self.cursor = view.scan(self.rows.from(prefix + bound))
         }

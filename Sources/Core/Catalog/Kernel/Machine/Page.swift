@@ -13,9 +13,9 @@ import Wire
 }
 
 extension Page: RandomAccessCollection {
-    public var startIndex: Int { 0 }
-    public var endIndex: Int { self.items.count }
-    public subscript(index: Int) -> Element { self.items[index] }
+    @inlinable public var startIndex: Int { 0 }
+    @inlinable public var endIndex: Int { self.items.count }
+    @inlinable public subscript(index: Int) -> Element { self.items[index] }
 }
 
 extension Page: Equatable where Element: Equatable, Cursor: Equatable {}

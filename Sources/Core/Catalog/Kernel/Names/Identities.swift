@@ -7,7 +7,7 @@ public struct OwnerID: Hashable, Comparable, ValidatedText, CustomStringConverti
 
     /// Returns `nil` if the text is empty, too long, or not visible ASCII.
     public init?(_ text: String) {
-        guard CatalogLimits.ownerBytes.contains(text.utf8.count), text.utf8.isVisible else {
+        guard CatalogLimits.ownerBytes.contains(text.utf8.count), text.isVisible else {
             return nil
         }
         self.text = text
@@ -26,7 +26,7 @@ public struct AccessKeyID: Hashable, Comparable, ValidatedText, CustomStringConv
 
     /// Returns `nil` if the text is too short, too long, or not visible ASCII.
     public init?(_ text: String) {
-        guard CatalogLimits.accessKeyIDBytes.contains(text.utf8.count), text.utf8.isVisible else {
+        guard CatalogLimits.accessKeyIDBytes.contains(text.utf8.count), text.isVisible else {
             return nil
         }
         self.text = text
@@ -52,8 +52,8 @@ public struct ObjectETag: Hashable, ValidatedText, CustomStringConvertible {
     /// Returns `nil` if the text is empty, longer than 64 bytes, not visible ASCII, or contains a
     /// quote.
     public init?(_ text: String) {
-        guard CatalogLimits.etagBytes.contains(text.utf8.count), text.utf8.isVisible,
-            !text.utf8.contains(UInt8(ascii: "\""))
+        guard CatalogLimits.etagBytes.contains(text.utf8.count), text.isVisible,
+            !text.containsByte("\"")
         else { return nil }
         self.text = text
     }
@@ -151,12 +151,8 @@ public struct VersionID: RawRepresentable, Hashable, Comparable, WireMessage,
 
     /// Appends `description`.
     public func append(to text: inout [UInt8]) {
-        let value = self.rawValue
-        let count = max(1, (UInt128.bitWidth - value.leadingZeroBitCount + 3) / 4)
-        for place in (0..<count).reversed() {
-            let digit = UInt8(truncatingIfNeeded: value >> (4 * place)) & 15
-            text.append(digit + (digit < 10 ? UInt8(ascii: "0") : UInt8(ascii: "a") - 10))
-        }
+        if self.position > 0 { text.append(digitsOf: self.position, radix: 16) }
+        text.append(digitsOf: self.history, radix: 16, width: self.position > 0 ? 16 : 1)
     }
 }
 
@@ -172,7 +168,7 @@ public struct ManifestID: RawRepresentable, Hashable, Comparable, WireMessage,
     public var description: String { self.version.description }
 }
 
-extension String.UTF8View {
+extension String {
     /// Whether the text is printable ASCII without spaces.
-    fileprivate var isVisible: Bool { self.allSatisfy { $0 > 0x20 && $0 < 0x7f } }
+    fileprivate var isVisible: Bool { self.withBytes { $0.allSatisfy { $0 > 0x20 && $0 < 0x7f } } }
 }

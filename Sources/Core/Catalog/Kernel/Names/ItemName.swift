@@ -21,6 +21,9 @@ public struct ItemNumber: RawRepresentable, Hashable, Comparable, WireMessage,
     /// The number in base 36, as it appears in file IDs.
     public var text: String { String(self.rawValue, radix: 36) }
 
+    /// Appends `text`.
+    public func append(to text: inout [UInt8]) { text.append(digitsOf: self.rawValue, radix: 36) }
+
     /// Parses the canonical form that `text` produces. Returns `nil` for anything else, and for 0.
     public init?(text: some StringProtocol) {
         guard let number = UInt64(text, radix: 36), number > 0,
