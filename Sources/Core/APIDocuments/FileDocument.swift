@@ -3,8 +3,8 @@ import Primitives
 
 /// A file or folder. Its members depend on its kind, the operation and the request's `fields`.
 ///
-/// A page may have 10,000 of these, so a member is computed only if it is wanted, and parsed only
-/// when it is read.
+/// A page may have 10,000 of these. So the server encodes an item's members at once, and a client
+/// converts a member only when it is read.
 public struct FileDocument: CustomJSON, Equatable {
     public enum Field: String, CaseIterable, Sendable {
         case id, kind, name, path, size, owner, status, change, role
@@ -34,16 +34,18 @@ public struct FileDocument: CustomJSON, Equatable {
         case lockedBy = "locked_by"
     }
 
+    /// The first members, if the server has encoded them.
+    private var encoded: JSONObjectWriter?
     private var members: [JSONValue.Member] = []
-    private var wanted: Set<String>?
 
-    public var json: JSONValue { .object(self.members) }
-
-    /// Creates an empty document that takes only the members with these names, or all for `nil`.
-    public init(only wanted: Set<String>?) {
-        self.wanted = wanted
-        self.members.reserveCapacity(min(wanted?.count ?? .max, 20))
+    public var json: JSONValue {
+        guard var object = self.encoded else { return .object(self.members) }
+        for member in self.members { object.add(member.name, member.value) }
+        return object.value
     }
+
+    /// Creates a document from encoded members. Reading one of them parses them all.
+    public init(encoded: JSONObjectWriter) { self.encoded = encoded }
 
     public init(_ members: KeyValuePairs<Field, JSONValue>) {
         self.members = members.map { .init($0.rawValue, $1) }
@@ -56,14 +58,16 @@ public struct FileDocument: CustomJSON, Equatable {
         guard self[.id] != nil, self[.kind] != nil else { return nil }
     }
 
-    public mutating func add(_ field: Field, _ value: @autoclosure () -> JSONValue) {
-        let name = field.rawValue
-        if self.wanted?.contains(name) ?? true { self.members.append(.init(name, value())) }
+    public mutating func add(_ field: Field, _ value: JSONValue) {
+        self.members.append(.init(field.rawValue, value))
     }
 
     /// Returns a member that is a string, or `nil` if it is null or absent.
     public subscript(field: Field) -> String? { self.value(field)?.text }
-    public func value(_ field: Field) -> JSONValue? { self.json[field.rawValue] }
+    public func value(_ field: Field) -> JSONValue? {
+        let object: JSONValue? = self.encoded == nil ? self.json : JSONValue(self.json.bytes)
+        return object?[field.rawValue]
+    }
     public func size(_ field: Field) -> UInt64? { self.value(field).flatMap { UInt64(json: $0) } }
 
     /// The permanent ID, such as `ada:1k9x`.

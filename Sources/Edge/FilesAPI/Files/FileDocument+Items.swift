@@ -7,10 +7,21 @@ import Primitives
 
 extension FileDocument {
     /// Interpolating an enum takes reflection, which is too slow for each item of a listing.
-    private static let roleNames = Dictionary(
-        uniqueKeysWithValues: DriveRole.allCases.map { ($0, "\($0)") })
+    private static let roleNames = DriveRole.allCases.map { (role: $0, name: "\($0)") }
 
-    static func id(_ number: ItemNumber, in drive: BucketName) -> String { "\(drive):\(number)" }
+    static func id(_ number: ItemNumber, in drive: BucketName) -> String {
+        var text: [UInt8] = []
+        text.reserveCapacity(32)
+        self.appendID(number, in: drive, to: &text)
+        return String(repairing: text)
+    }
+
+    private static func appendID(_ number: ItemNumber, in drive: BucketName, to text: inout [UInt8])
+    {
+        text.append(utf8Of: drive.text)
+        text.append(literal: ":")
+        number.append(to: &text)
+    }
 
     static func make(_ located: LocatedItem, in drive: BucketName) -> Self {
         self.make(
@@ -112,66 +123,45 @@ extension FileDocument {
         isShared: Bool = false, hasLinks: Bool = false,
         fields: Set<String>? = nil
     ) -> Self {
-        let isRoot = item.number == .root
-        let isTop = item.number == top
-        var document = Self(only: fields)
-        document.add(.id, .text(self.id(item.number, in: drive)))
-        document.add(.kind, .text(item.isFolder ? "folder" : item.kind))
-        document.add(.name, .text(isRoot ? drive.text : item.name.description))
-        document.add(.path, .text(isTop ? folderPath : "\(folderPath)/\(item.name)"))
-        document.add(.parentID, isTop ? .null : .text(self.id(item.folder, in: drive)))
-        document.add(.size, item.bytes.json)
-        document.add(.owner, .text(owner.text))
-        document.add(.uploadedBy, .text(item.author.text))
-        document.add(.status, .text(isPresent ? "uploaded" : "deleted"))
-        document.add(.createdAt, .text(ISOTime.text(item.created)))
-        document.add(.updatedAt, .text(ISOTime.text(item.updated)))
-        document.add(.change, .text(String(item.change.rawValue)))
-        if let file = item.file {
-            let (head, details) = (file.head, file.details)
-            document.add(.mimeType, .text(item.name.mediaType(with: head.attributes)))
-            document.add(.contentHash, details.contentHash.map { .text(Hex.encode($0)) } ?? .null)
-            document.add(.uploadedAt, .text(ISOTime.text(head.modified)))
-            document.add(.versionID, .text(head.version.description))
-            document.add(
-                .modifiedAt,
-                .text(
-                    details.modifiedNanoseconds.map { ISOTime.text(nanoseconds: $0) }
-                        ?? ISOTime.text(head.modified)))
-            document.add(.executable, .bool(details.isExecutable == true))
-            document.add(.ownerOnly, .bool(details.isOwnerOnly == true))
-            if let sender = details.sender { document.add(.sentBy, .text(sender)) }
-            document.addFingerprint(of: file)
+        let (number, name, file) = (item.number, item.name, item.file)
+        var writer = FileWriter(only: fields)
+        writer.add(.id, plain: { self.appendID(number, in: drive, to: &$0) })
+        writer.add(.kind, file.map { $0.details.isSymbolicLink ? "link" : "file" } ?? "folder")
+        writer.add(.name, text: { $0 += number == .root ? Array(drive.text.utf8) : name.utf8 })
+        writer.add(
+            .path,
+            text: { path in
+                path.append(utf8Of: folderPath)
+                guard number != top else { return }
+                path.append(literal: "/")
+                path += name.utf8
+            })
+        if number == top {
+            writer.add(.parentID, .null)
+        } else {
+            writer.add(.parentID, plain: { self.appendID(item.folder, in: drive, to: &$0) })
+        }
+        writer.add(.size, item.bytes.json)
+        writer.add(.owner, .text(owner.text))
+        writer.add(.uploadedBy, .text(item.author.text))
+        writer.add(.status, isPresent ? "uploaded" : "deleted")
+        writer.add(.createdAt, time: item.created)
+        writer.add(.updatedAt, time: item.updated)
+        writer.add(.change, plain: { $0.append(decimal: item.change.rawValue) })
+        if let file {
+            writer.addContent(of: file, named: name)
         } else if let sums = item.sums {
-            document.add(.files, sums.files.json)
-            document.add(.folders, sums.folders.json)
-            if item.isOwnerOnly { document.add(.ownerOnly, .bool(true)) }
+            writer.add(.files, sums.files.json)
+            writer.add(.folders, sums.folders.json)
+            if item.isOwnerOnly { writer.add(.ownerOnly, true) }
         }
-        if let lock = locks.last { document.add(.lockedBy, .text(lock.holder.text)) }
-        if isShared { document.add(.shared, .bool(true)) }
-        if hasLinks { document.add(.hasLinks, .bool(true)) }
-        if let role { document.add(.role, .text(Self.roleNames[role] ?? "")) }
-        return document
-    }
-}
-
-extension Item {
-    fileprivate var kind: String { self.file?.details.isSymbolicLink == true ? "link" : "file" }
-}
-
-extension FileDocument {
-    /// Adds a file's fingerprint, and what else is known about its bytes.
-    mutating func addFingerprint(of file: StoredFile) {
-        if let compression = file.details.compression { self.add(.compression, .text(compression)) }
-        if let scan = file.scan { self.add(.scan, ScanDocument(scan).json) }
-        if file.details.hashState == .damaged { self.add(.damaged, .bool(true)) }
-        if file.mayBeForged { self.add(.unchecked, .bool(true)) }
-        guard let status = file.fingerprintStatus else { return }
-        self.add(.fingerprintStatus, .text(status.rawValue))
-        if status != .mismatch, let hash = file.fingerprint {
-            self.add(.fingerprint, .text(Hex.encode(hash)))
+        if let lock = locks.last { writer.add(.lockedBy, .text(lock.holder.text)) }
+        if isShared { writer.add(.shared, true) }
+        if hasLinks { writer.add(.hasLinks, true) }
+        for known in Self.roleNames where known.role == role {
+            writer.add(.role, .text(known.name))
         }
-        if let computed = file.head.sha256 { self.add(.sha256, .text(Hex.encode(computed))) }
+        return Self(encoded: writer.object)
     }
 }
 

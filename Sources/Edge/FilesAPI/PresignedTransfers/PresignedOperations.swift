@@ -246,16 +246,15 @@ enum PresignedOperations {
     // MARK: Reading
 
     private static func describe(_ item: Item) -> JSONValue {
-        var members: [JSONValue.Member] = [
-            .init("name", .text(item.name.description)), .init("size", item.bytes.json),
-            .init("type", .text(item.mediaType ?? MediaTypes.unknown)),
-            .init("upload_date", .text(ISOTime.text(item.file?.head.modified ?? item.updated))),
-            .init("version_id", (item.file?.head.version.description).json),
-        ]
-        var known = FileDocument(only: nil)
-        if let file = item.file { known.addFingerprint(of: file) }
-        if case .object(let more) = known.json { members += more }
-        return .object(members)
+        var writer = FileWriter(only: nil)
+        writer.add(.name, .text(item.name.description))
+        writer.add(.size, item.bytes.json)
+        writer.object.add("type", .text(item.mediaType ?? MediaTypes.unknown))
+        let uploaded = item.file?.head.modified ?? item.updated
+        writer.object.add("upload_date", .text(ISOTime.text(uploaded)))
+        writer.add(.versionID, (item.file?.head.version.description).json)
+        if let file = item.file { writer.addFingerprint(of: file) }
+        return writer.object.value
     }
 
     /// `GET /files/{id}`. Unlike `/v1`, it shows a user's unfinished upload in place of the file

@@ -55,13 +55,13 @@ extension ListingRequest {
             }
             if self.encodesNames { xml.element("EncodingType", "url") }
             xml.element("IsTruncated", page.hasMore)
-            for object in page.entries {
+            for case .entry(let object) in page.items {
                 xml.element("Contents") { xml in
                     xml.element("Key", utf8: encoded(object.key.utf8))
                     xml.objectDetails(of: object, self.fetchesOwner ? owner : nil)
                 }
             }
-            xml.commonPrefixes(page.commonPrefixes.map(encoded))
+            for case .commonPrefix(let prefix) in page.items { xml.commonPrefix(encoded(prefix)) }
         }
     }
 
@@ -83,22 +83,34 @@ extension ListStart {
 }
 
 extension XMLWriter {
+    private static let algorithmNames = ChecksumAlgorithm.allCases.map {
+        (algorithm: $0, name: $0.name.uppercased())
+    }
+
     mutating func commonPrefixes(_ prefixes: [[UInt8]]) {
-        for prefix in prefixes {
-            self.element("CommonPrefixes") { $0.element("Prefix", utf8: prefix) }
-        }
+        for prefix in prefixes { self.commonPrefix(prefix) }
+    }
+
+    fileprivate mutating func commonPrefix(_ prefix: [UInt8]) {
+        self.element("CommonPrefixes") { $0.element("Prefix", utf8: prefix) }
     }
 
     mutating func objectDetails(of object: ListedObject, _ owner: OwnerID?) {
-        self.element("LastModified", ISOTime.text(object.modified))
-        self.element("ETag", "\"\(object.etag)\"")
+        self.element("LastModified") { $0.plain { ISOTime.append(object.modified, to: &$0) } }
+        self.element("ETag") { xml in
+            xml.literal("&quot;")
+            xml.text(object.etag.text)
+            xml.literal("&quot;")
+        }
         for checksum in object.checksums {
-            self.element("ChecksumAlgorithm", checksum.algorithm.name.uppercased())
+            for (algorithm, name) in Self.algorithmNames where algorithm == checksum.algorithm {
+                self.element("ChecksumAlgorithm", name)
+            }
         }
         if let first = object.checksums.first {
             self.element("ChecksumType", first.partCount == 0 ? "FULL_OBJECT" : "COMPOSITE")
         }
-        self.element("Size", object.size)
+        self.element("Size") { $0.plain { $0.append(digitsOf: object.size) } }
         if let owner { self.owner(owner) }
         self.element("StorageClass", "STANDARD")
     }

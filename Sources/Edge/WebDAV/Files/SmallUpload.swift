@@ -101,12 +101,12 @@ extension FileStamp {
     }
 
     func appendETag(to text: inout [UInt8]) {
-        text += self.item.text.utf8
+        self.item.append(to: &text)
         text.append(UInt8(ascii: "-"))
         self.version.append(to: &text)
         guard let date = self.modifiedMilliseconds else { return }
-        text.append(UInt8(ascii: "-"))
-        text += String(date, radix: 36).utf8
+        text.append(literal: date < 0 ? "--" : "-")
+        text.append(digitsOf: date.magnitude, radix: 36)
     }
 
     /// Parses the form that `etag` produces.

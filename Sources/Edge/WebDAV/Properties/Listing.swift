@@ -244,7 +244,7 @@ struct Listing {
     }
 
     private static func append(_ name: ItemName, isFolder: Bool, to path: inout [UInt8]) {
-        path += PercentCoding.encode(name.utf8)
+        PercentCoding.append(name.utf8, to: &path)
         if isFolder { path.append(UInt8(ascii: "/")) }
     }
 
@@ -296,8 +296,7 @@ struct Listing {
     {
         let ifLocked = self.appLocks.isEmpty ? plan : self.plan(isLocked: true)
         let prefix = self.childPrefix
-        // No closure in here may capture the listing or the child. Copying those large values for
-        // each file would take a fifth of the time.
+        // No closure in here may capture the listing, which would copy it for each file.
         response.add(count: page.children.count) { index, xml in
             let child = page.children[index]
             let (name, isFolder, locks) = (child.name, child.isFolder, page.locks(child))
@@ -321,18 +320,24 @@ struct Listing {
         href: String
     ) -> ItemView {
         let isSelf = item.number == located.item.number
-        var view = ItemView(
-            item, id: self.request.syncID(of: item, in: self.drive), owner: located.owner,
-            role: role ?? located.role, mount: self.mount)
-        view.appLock = self.appLocks[item.number]
         // An office application would take its own user's lock for somebody else's.
+        var active: [ActiveLock] = []
         for lock in locks where !self.request.subject.isExempt(from: lock) {
-            view.locks.append(
+            active.append(
                 ActiveLock(
                     lock, seenAt: href, nameCount: self.folder.names.count + (isSelf ? 0 : 1),
                     ancestors: located.ancestors + (isSelf ? [] : [item.number]),
                     now: self.request.drives.clusterTime))
         }
+        // Clients poll the ETag of their root folder, so a refused change must not alter it.
+        let etag: String? =
+            isSelf && !self.isEntry
+            ? self.mounts.etag(of: item) : self.etags[DriveItem(item.number, in: self.drive)]
+        var view = ItemView(
+            item, id: self.request.syncID(of: item, in: self.drive), owner: located.owner,
+            role: role ?? located.role, mount: self.mount)
+        view.appLock = self.appLocks[item.number]
+        view.locks = active
         view.isFavorite = self.favorites.contains(DriveItem(item.number, in: self.drive))
         view.sharees = self.sharees[item.number] ?? []
         view.linkPrefix = self.linkPrefix
@@ -340,12 +345,7 @@ struct Listing {
         view.ownerName = self.driveDetails.ownerName
         view.allowsMemberLink = self.driveDetails.allowsMemberLink
         view.displayName = isSelf ? self.displayName : nil
-        if isSelf, !self.isEntry {
-            // Clients poll the ETag of their root folder, so a refused change must not alter it.
-            view.etag = self.mounts.etag(of: item)
-        } else if let etag = self.etags[DriveItem(item.number, in: self.drive)] {
-            view.etag = etag
-        }
+        view.etag = etag
         view.modified = self.quirks.time(item.modified)
         return view
     }

@@ -133,8 +133,8 @@ struct LiveProperty: Sendable {
         .text(.dav("displayname"), isInAllprop: true) {
             $0.displayName ?? ($0.isTop ? $0.id.drive.text : $0.item.name.description)
         },
-        .text(.dav("getcontentlength"), isInAllprop: true) {
-            $0.item.isFolder ? nil : String($0.item.bytes)
+        LiveProperty(.dav("getcontentlength"), isInAllprop: true) {
+            $0.item.isFolder ? nil : .number($0.item.bytes)
         },
         .text(.dav("getcontenttype"), isInAllprop: true) { $0.item.mediaType },
         LiveProperty(.dav("getetag"), isInAllprop: true) {
@@ -155,20 +155,20 @@ struct LiveProperty: Sendable {
                 for lock in locks { lock.write(to: &xml) }
             }
         },
-        .text(.dav("quota-used-bytes")) { $0.item.isFolder ? "\($0.item.bytes)" : nil },
+        LiveProperty(.dav("quota-used-bytes")) { $0.item.isFolder ? .number($0.item.bytes) : nil },
         .text(.dav("quota-available-bytes")) {
             $0.item.isFolder ? $0.availableBytes.map { "\($0)" } : nil
         },
         .text(.ownCloud("id")) { $0.id.text },
-        .text(.ownCloud("fileid")) { "\($0.id.number)" },
+        LiveProperty(.ownCloud("fileid")) { .number($0.id.number) },
         .text(XMLName.privateLink) { view in view.linkPrefix.map { "\($0)\(view.id.number)" } },
-        .text(XMLName.sharePermissions) { "\($0.sharePermissions)" },
+        LiveProperty(XMLName.sharePermissions) { .number($0.sharePermissions) },
         LiveProperty(XMLName.shareTypes) { DAVProperty.Value.types(of: $0.sharees) },
         LiveProperty(XMLName.sharees) { DAVProperty.Value.list(of: $0.sharees) },
         // When this changes, a desktop client uploads what the server lacks instead of deleting it.
         .text(.ownCloud("data-fingerprint")) { $0.driveCreated.map { "\($0.milliseconds)" } },
         .text(.ownCloud("permissions")) { $0.permissions },
-        .text(.ownCloud("size")) { "\($0.item.bytes)" },
+        LiveProperty(.ownCloud("size")) { .number($0.item.bytes) },
         .text(Self.favoriteName) { $0.isFavorite ? "1" : "0" },
         .text(.ownCloud("owner-id")) { $0.owner.text },
         .text(.ownCloud("owner-display-name")) { $0.ownerName ?? $0.owner.text },

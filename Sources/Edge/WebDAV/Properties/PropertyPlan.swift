@@ -5,12 +5,21 @@ import HTTPSyntax
 /// Writes the selected properties of items. It looks up each name and builds its tags only once,
 /// since a listing repeats them for thousands of items.
 package struct PropertyPlan {
-    private struct Step {
+    /// One selected property. It is a class, so that the loop over the steps copies nothing.
+    private final class Step {
         let name: XMLName
         let tags: XMLWriter.Tags
-        let live: LiveProperty?
+        /// See `LiveProperty.value`. It is `nil` for a dead property.
+        let value: ((ItemView) -> DAVProperty.Value?)?
         /// Whether the client has named it, so that an item which lacks it says so.
         let isNamed: Bool
+
+        init(_ name: XMLName, _ live: LiveProperty?, isNamed: Bool) {
+            self.name = name
+            self.tags = live?.tags ?? DAVProperty.tags(of: name)
+            self.value = live?.value
+            self.isNamed = isNamed
+        }
     }
 
     private let steps: [Step]
@@ -21,13 +30,9 @@ package struct PropertyPlan {
 
     /// - Parameter isMinimal: Whether to omit what an item lacks, as in RFC 8144 §2.1.
     package init(_ selection: PropertySelection, isMinimal: Bool = false) {
-        func step(_ live: LiveProperty) -> Step {
-            Step(name: live.name, tags: live.tags, live: live, isNamed: false)
-        }
+        func step(_ live: LiveProperty) -> Step { Step(live.name, live, isNamed: false) }
         func step(named name: XMLName) -> Step {
-            let live = LiveProperty.named(name)
-            let tags = live?.tags ?? DAVProperty.tags(of: name)
-            return Step(name: name, tags: tags, live: live, isNamed: true)
+            Step(name, LiveProperty.named(name), isNamed: true)
         }
         switch selection {
         case .named(let names): (self.steps, self.hasDead) = (names.map(step(named:)), false)
@@ -53,7 +58,7 @@ package struct PropertyPlan {
         var response = ResponseWriter(&xml, href: href)
         var missing: [XMLWriter.Tags] = []
         for step in self.steps {
-            if let value = step.live?.value(view) {
+            if let value = step.value?(view) {
                 response.beginProperty(.ok, &xml)
                 (self.hasValues ? value : .text("")).write(step.tags, to: &xml)
             } else if let element = deadByName[step.name], step.isNamed {

@@ -7,6 +7,7 @@ import Primitives
 @Memberwise package struct DAVProperty {
     package enum Value {
         case text(String)
+        case number(UInt64)
         case date(Timestamp)
         case isoDate(Timestamp)
         /// Well-formed child elements.
@@ -21,6 +22,7 @@ import Primitives
             xml.element(tags) { xml in
                 switch self {
                 case .text(let text): xml.text(text)
+                case .number(let number): xml.plain { $0.append(digitsOf: number) }
                 case .date(let time): xml.plain { HTTPDate.append(time, to: &$0) }
                 case .isoDate(let time): xml.plain { ISOTime.appendInSeconds(time, to: &$0) }
                 case .markup(let markup): xml.raw(markup)

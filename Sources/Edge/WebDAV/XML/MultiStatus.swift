@@ -95,7 +95,11 @@ struct ResponseWriter {
         guard let status = self.status else { return }
         xml.literal("</d:prop><d:status>HTTP/1.1 ")
         // Formatting would be slow for the two that every item of a listing has.
-        xml.text(status == .ok ? "200 OK" : status == .notFound ? "404 Not Found" : "\(status)")
+        switch status {
+        case .ok: xml.literal("200 OK")
+        case .notFound: xml.literal("404 Not Found")
+        default: xml.text("\(status)")
+        }
         xml.literal("</d:status></d:propstat>")
     }
 }

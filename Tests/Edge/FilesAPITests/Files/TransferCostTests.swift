@@ -111,6 +111,35 @@ extension APIClient {
         }
     }
 
+    @Test func `a listing decodes each file once`() throws {
+        // The simulation runs on this thread.
+        nonisolated(unsafe) let hooks = SimulatedHooks(seed: 1, bug: nil)
+        try hooks.whileInstalled {
+            try APIClient.run(nodeCount: 1) { _, ben in
+                try await ben.awaitIndex()
+                await (try ben.testbed.node(0)).maintenance?.stop()
+                let paths = ["ben/few/0.bin"] + (0...10).map { "ben/many/\($0).bin" }
+                _ = try await ben.putAll(paths.map { (path: $0, bytes: [1]) })
+                let listings = [
+                    (207, "PROPFIND /dav/ben/"), (200, "GET files?children=100&path=ben/"),
+                    (200, "GET /ben?list-type=2&prefix="),
+                ]
+                for (status, line) in listings {
+                    var fewest = ["few": Int.max, "many": Int.max]
+                    // Background work may decode items during some of the requests.
+                    for folder in ["few", "many", "few", "many", "few", "many"] {
+                        let before = hooks.itemDecodings
+                        let suffix = line.hasSuffix("=") ? "%2F" : ""
+                        try await ben.expect(
+                            status, line + folder + suffix, headers: ["Depth": "1"])
+                        fewest[folder] = min(fewest[folder] ?? 0, hooks.itemDecodings - before)
+                    }
+                    expectEqual((fewest["many"] ?? 0) - (fewest["few"] ?? 0), 10, line)
+                }
+            }
+        }
+    }
+
     @Test func `a node sends itself no call for a chunk`() throws {
         try APIClient.run(nodeCount: 1) { _, ben in
             try await ben.awaitIndex()
