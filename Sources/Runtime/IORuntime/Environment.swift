@@ -50,6 +50,15 @@ public protocol Environment: AnyObject, Sendable {
         _ lane: BlockingLane, _ work: @escaping @Sendable () -> Value
     ) async -> Value
 
+    /// Like `blocking`, but passes the result to `done`, which must not block. That runs on the
+    /// same thread, so no loop needs to wake. Without real threads, it runs on `loop`.
+    ///
+    /// - Precondition: `lane` isn't `.compute`, where work must wait for its tenant's turn.
+    func startBlocking<Value: Sendable>(
+        _ lane: BlockingLane, orOn loop: any EventLoop, _ work: @escaping @Sendable () -> Value,
+        then done: @escaping @Sendable (Value) -> Void
+    )
+
     /// The file system. Call it inside `blocking`.
     var files: any FileSystem { get }
 
@@ -152,6 +161,11 @@ public protocol EventLoop: TaskExecutor, SerialExecutor {
     /// - Throws: `CancellationError` as soon as the task is cancelled.
     func sleep(for span: Duration) async throws
 
+    /// Calls `action` on this loop at `deadline`, and again at each time that it returns.
+    func startTimer(
+        at deadline: Instant, _ action: @escaping @Sendable () -> Instant?
+    ) -> any LoopTimer
+
     var now: Instant { get }
 
     /// Whether the running step has taken so long that new work should go to another loop.
@@ -220,6 +234,13 @@ extension Environment {
         _ host: String, on loop: any EventLoop, deadline: Instant
     ) async throws(StreamError) -> [String] {
         try await self.resolve(host, on: loop, deadline: deadline)
+    }
+
+    public func startBlocking<Value: Sendable>(
+        _ lane: BlockingLane, orOn loop: any EventLoop, _ work: @escaping @Sendable () -> Value,
+        then done: @escaping @Sendable (Value) -> Void
+    ) {
+        loop.spawn { done(await self.blocking(lane, work)) }
     }
 
     /// Runs throwing work on a thread that may block, and rethrows its error.

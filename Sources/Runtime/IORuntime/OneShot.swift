@@ -27,12 +27,11 @@ public final class OneShot<Value: Sendable>: Sendable {
         unless isAbandoned: @escaping @Sendable () -> Bool = { false }
     ) async -> Value? {
         if case .closed(let value) = self.state.withLock({ $0 }) { return value }
-        let timer = loop.spawn {
-            repeat {
-                let rest = deadline - loop.now
-                do { try await loop.sleep(for: min(rest, interval ?? rest)) } catch { return }
-            } while loop.now < deadline && !isAbandoned()
+        let nextCheck = { @Sendable in interval.map { min(deadline, loop.now + $0) } ?? deadline }
+        let timer = loop.startTimer(at: nextCheck()) {
+            if loop.now < deadline, !isAbandoned() { return nextCheck() }
             self.close(with: nil)
+            return nil
         }
         defer { timer.cancel() }
         return await withTaskCancellationHandler {

@@ -113,6 +113,14 @@ public final class RealEnvironment: Environment {
         return await pool.run(work)
     }
 
+    public func startBlocking<Value: Sendable>(
+        _ lane: BlockingLane, orOn loop: any EventLoop, _ work: @escaping @Sendable () -> Value,
+        then done: @escaping @Sendable (Value) -> Void
+    ) {
+        invariant(lane != .compute, "computation waits for its tenant's turn")
+        self.pool(of: lane).submit { done(work()) }
+    }
+
     /// Pauses the work inside `blocking`, for a system call that can't wait with a timeout.
     public func blockThread(milliseconds: UInt32) { usleep(milliseconds * 1_000) }
 }

@@ -40,6 +40,19 @@ import Testing
         }
     }
 
+    @Test func `started work delivers its result while the loop is blocked`() async throws {
+        try await withEnvironment { environment in
+            let (delivered, result) = (Rendezvous(), Shared(0))
+            environment.startBlocking(.chunkDisk(0), orOn: environment.loops[0]) {
+                7
+            } then: { value in
+                result.change { $0 = value }
+                delivered.open()
+            }
+            #expect(delivered.wait() && result.value == 7)
+        }
+    }
+
     @Test func `lanes do not wait for each other`() async throws {
         try await withEnvironment { environment in
             let gate = Rendezvous()

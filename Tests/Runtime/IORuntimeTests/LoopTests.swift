@@ -31,6 +31,45 @@ import Testing
         }
     }
 
+    @Test(arguments: [0, 1])
+    func `a timer repeats on its loop, and a cancelled one never fires`(number: Int) async throws {
+        try await withEnvironment { environment in
+            let (own, loop) = (environment.loops[0], environment.loops[number])
+            let (events, ended) = (Shared<[String]>([]), OneShot<Bool>())
+            let cancelled = own.startTimer(at: own.now) {
+                events.change { $0.append("cancelled") }
+                return nil
+            }
+            cancelled.cancel()
+            _ = loop.startTimer(at: loop.now) {
+                loop.checkIsolated()
+                events.change { $0.append("fired") }
+                if events.value.count < 3 { return loop.now + .milliseconds(1) }
+                ended.send(true)
+                return nil
+            }
+            #expect(await ended.receive(on: own, by: environment.soon) == true)
+            try await own.sleep(for: .zero)
+            #expect(events.value == ["fired", "fired", "fired"])
+        }
+    }
+
+    @Test func `a wait for a value ends at its deadline, or once it is abandoned`() async throws {
+        try await withEnvironment { environment in
+            let (loop, checks) = (environment.loops[0], Shared(0))
+            let deadline = loop.now + .milliseconds(2)
+            let late = await OneShot<Int>().receive(on: loop, by: deadline)
+            #expect(late == nil && loop.now >= deadline)
+            let abandoned = await OneShot<Int>().receive(
+                on: loop, by: environment.soon, checkingEvery: .milliseconds(1)
+            ) {
+                checks.change { $0 += 1 }
+                return checks.value == 3
+            }
+            #expect(abandoned == nil && checks.value == 3)
+        }
+    }
+
     @Test func `a sleep lasts at least its duration`() async throws {
         try await withEnvironment { environment in
             let start = environment.now

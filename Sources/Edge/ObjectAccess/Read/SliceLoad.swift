@@ -140,7 +140,7 @@ final class HeldLoads: Sendable {
         var loads: Loads = []
         var since = Instant(nanoseconds: 0)
         /// One timer serves many slices. It ends when it finds or leaves no loads.
-        var timer: SpawnedTask?
+        var timer: (any LoopTimer)?
     }
 
     private let state = Mutex(State())
@@ -165,12 +165,9 @@ final class HeldLoads: Sendable {
         }
         guard needsTimer else { return }
         // The reference is weak, so that a reader that ends releases its loads at once.
-        let timer = loop.spawn { [weak self] in
-            var wait: Duration? = ReadAhead.slowSlice
-            while let span = wait {
-                do { try await loop.sleep(for: span) } catch { return }
-                wait = self?.expire(at: loop.now, isLowOnMemory: slices.isLowOnMemory)
-            }
+        let timer = loop.startTimer(at: now + ReadAhead.slowSlice) { [weak self] in
+            let now = loop.now
+            return self?.expire(at: now, isLowOnMemory: slices.isLowOnMemory).map { now + $0 }
         }
         // The timer may have ended already. Recording it then would keep the next call from
         // starting one, and that call's loads would never expire.
