@@ -59,8 +59,10 @@ package struct DriveObjects: ObjectStore {
                     head: head, content: .inline([]), slices: self.objects.slices, loop: loop)
             }
             self.drives.reads.note(found.item, in: drive.name, by: drive.subject, on: loop)
-            return try await drive.read(
+            let reader = try await drive.read(
                 FoundObject(head, found.object?.manifest), of: found.item, on: loop)
+            reader.useCacheIfRepeated()
+            return reader
         }
     }
 

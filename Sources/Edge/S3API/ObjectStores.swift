@@ -19,7 +19,11 @@ struct ObjectStores {
 
     /// Returns the store that resolves a bucket's keys.
     func store(of name: BucketName, deadline: Instant) async throws -> any ObjectStore {
-        let bucket = try await self.plain.buckets.cachedBucket(name, deadline: deadline)
+        try self.store(of: await self.plain.buckets.cachedBucket(name, deadline: deadline))
+    }
+
+    /// Does the same for a bucket that has just been looked up.
+    func store(of bucket: Bucket) throws -> any ObjectStore {
         guard bucket.isDrive else { return self.plain }
         guard let drives = self.drives else { throw Denial.role }
         return drives

@@ -24,7 +24,8 @@ package enum ObjectOperations {
         }
         do {
             let download = try await Download.find(
-                HashedObject(object.key, in: object.bucket), of: request.store(of: object.bucket),
+                HashedObject(object.key, in: object.bucket),
+                of: request.stores.store(of: permission.bucket),
                 as: response, under: permission, for: request.exchange)
             guard let download else { return nil }
             request.exchange.extendHeaders { $0.addControls(of: download.head, permission) }

@@ -1,5 +1,7 @@
 import EdgeNode
 import Formats
+import Node
+import ObjectAccess
 import SimulatedAPI
 import SimulatedRuntime
 import Simulation
@@ -19,6 +21,19 @@ import Testing
             let log = try await root.get("audit").rows("entries", "action", "username", "name")
             expectEqual(
                 log.filter { $0.hasPrefix("read") }.sorted(), ["read root a", "read root b"])
+        }
+    }
+
+    @Test func `a drive's small file comes from memory once it has been downloaded twice`() throws {
+        try S3Client.run { s3, _ in
+            let (testbed, content) = (s3.anonymous.testbed, bytes(20_000))
+            _ = try await APIClient(testbed, "root")
+            try await s3.expect(200, "PUT /root/a.bin", body: content)
+            let slices = try #require(testbed.cluster.node(on: testbed[0])).access.slices
+            for hits: UInt64 in [0, 0, 1] {
+                try await s3.expectObject("/root/a.bin", body: content)
+                expectEqual(slices.status.memory.hits, hits)
+            }
         }
     }
 
