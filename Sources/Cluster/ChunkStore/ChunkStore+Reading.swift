@@ -40,18 +40,25 @@ extension ChunkStore {
     package nonisolated func read(
         _ request: ReadChunkRequest
     ) async -> (ReadChunkResponse, [UInt8]) {
-        let found = await self.read(LocalReadRequest(request))
+        let found = await self.lane.run { self.readBlocking(LocalReadRequest(request)) }
         return (found.head, found.sealed)
     }
 
-    /// Does the same, unless the request can decrypt the frames on the disk's thread. Their tags
+    /// Does the same on this thread, unless the request can decrypt the frames here. Their tags
     /// prove more than checksums, which are then needed only to tell what is wrong with a copy.
-    nonisolated func read(_ local: LocalReadRequest) async -> LocalReadResult {
+    nonisolated func readBlocking(_ local: LocalReadRequest) -> LocalReadResult {
         let (name, run) = (local.request.name, local.request.frames)
-        let found = await self.withLocation(name, mayBeOpen: true) {
+        let found = self.withLocation(name, mayBeOpen: true) {
             reader, location throws(SegmentReader.Failure) -> LocalReadResult in
             guard run.upperBound <= Int(location.frameCount) else {
                 return LocalReadResult(.device("the chunk has \(location.frameCount) frames"))
+            }
+            if self.unread.take(name), run.count == location.frameCount,
+                let decrypt = local.decrypt,
+                let plain = try reader.offerDirectly(name, at: location, to: decrypt)
+            {
+                self.counters.directReads.add()
+                return LocalReadResult(plain: plain, chunkSealedBytes: location.sealedBytes)
             }
             let record = try self.openRecords.open(name, at: location, with: reader)
             if let decrypt = local.decrypt,
@@ -107,7 +114,11 @@ extension ChunkStore {
 
     /// Verifies all checksums of a chunk. Bypasses the page cache, which could hide corruption.
     package nonisolated func check(_ name: ChunkName) async -> ChunkCheck {
-        await self.withLocation(name, fromDevice: true) {
+        await self.lane.run { self.checkBlocking(name) }
+    }
+
+    private nonisolated func checkBlocking(_ name: ChunkName) -> ChunkCheck {
+        self.withLocation(name, fromDevice: true) {
             reader, location throws(SegmentReader.Failure) -> ChunkCheck in
             let bad = try reader.whole(name, at: location).bad
             return bad.isEmpty ? .intact(sealedBytes: location.sealedBytes) : .bad(frames: bad)
@@ -128,7 +139,13 @@ extension ChunkStore {
     package nonisolated func copy(
         of name: ChunkName, fromDevice: Bool = false
     ) async -> (CopyChunkResponse, [UInt8]) {
-        await self.withLocation(name, fromDevice: fromDevice) {
+        await self.lane.run { self.copyBlocking(of: name, fromDevice: fromDevice) }
+    }
+
+    private nonisolated func copyBlocking(
+        of name: ChunkName, fromDevice: Bool
+    ) -> (CopyChunkResponse, [UInt8]) {
+        self.withLocation(name, fromDevice: fromDevice) {
             reader, location throws(SegmentReader.Failure) -> (CopyChunkResponse, [UInt8]) in
             let (frames, bad, sealed) = try reader.whole(name, at: location)
             return (.found(frames: frames, bad: bad.map { UInt16($0) }), sealed)
@@ -219,54 +236,50 @@ extension ChunkStore {
     }
 
     /// Looks up a chunk and reads its record. If the record is missing or bad, looks it up again,
-    /// because the chunk may have been deleted or compacted in between.
+    /// because the chunk may have been deleted or compacted in between. Blocking.
     ///
     /// - Parameter mayBeOpen: Whether to try `openRecords` before the index.
-    private nonisolated func withLocation<Value: Sendable>(
+    private nonisolated func withLocation<Value>(
         _ name: ChunkName, fromDevice: Bool = false, mayBeOpen: Bool = false,
-        _ read:
-            @escaping @Sendable (SegmentReader, ChunkIndex.Location) throws(SegmentReader.Failure)
-            -> Value,
-        isBad: @escaping @Sendable (Value) -> Bool,
-        onError: @escaping @Sendable (LookupError) -> Value
-    ) async -> Value {
-        let index = self.index
+        _ read: (SegmentReader, ChunkIndex.Location) throws(SegmentReader.Failure) -> Value,
+        isBad: (Value) -> Bool, onError: (LookupError) -> Value
+    ) -> Value {
         let reader = SegmentReader(files: self.files, bypassesPageCache: fromDevice)
-        return await self.lane.run { () -> Value in
-            // Reopening a segment that is being removed would keep its space in use.
-            if mayBeOpen, let location = self.openRecords[name]?.location,
-                self.files.fileIfOpen(location.segment) != nil
-            {
+        // Reopening a segment that is being removed would keep its space in use.
+        if mayBeOpen, let location = self.openRecords[name]?.location,
+            self.files.fileIfOpen(location.segment) != nil
+        {
+            do throws(SegmentReader.Failure) {
+                let value = try read(reader, location)
+                if !isBad(value) { return value }
+            } catch {
+                // An error counts only at the location that the index confirms.
+            }
+            self.openRecords.forget(name)
+        }
+        do throws(StoreError) {
+            var last: (location: ChunkIndex.Location, found: Value)?
+            for _ in 0..<Self.maxLookups {
+                self.counters.lookups.add()
+                guard let location = try self.index.location(of: name) else {
+                    return onError(.none)
+                }
+                if let last, last.location == location { return last.found }
                 do throws(SegmentReader.Failure) {
                     let value = try read(reader, location)
-                    if !isBad(value) { return value }
+                    guard isBad(value) else { return value }
+                    last = (location, value)
                 } catch {
-                    // An error counts only at the location that the index confirms.
-                }
-                self.openRecords.forget(name)
-            }
-            do throws(StoreError) {
-                var last: (location: ChunkIndex.Location, found: Value)?
-                for _ in 0..<Self.maxLookups {
-                    self.counters.lookups.add()
-                    guard let location = try index.location(of: name) else { return onError(.none) }
-                    if let last, last.location == location { return last.found }
-                    do throws(SegmentReader.Failure) {
-                        let value = try read(reader, location)
-                        guard isBad(value) else { return value }
-                        last = (location, value)
-                    } catch {
-                        switch error {
-                        case .noRecord, .file(.notFound):
-                            last = (location, onError(.unreadable(location)))
-                        case .file(let failure): return onError(.device("\(failure)"))
-                        }
+                    switch error {
+                    case .noRecord, .file(.notFound):
+                        last = (location, onError(.unreadable(location)))
+                    case .file(let failure): return onError(.device("\(failure)"))
                     }
                 }
-                return onError(.device("the chunk kept moving while it was being read"))
-            } catch {
-                return onError(.device("\(error)"))
             }
+            return onError(.device("the chunk kept moving while it was being read"))
+        } catch {
+            return onError(.device("\(error)"))
         }
     }
 }

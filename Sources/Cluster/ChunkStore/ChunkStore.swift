@@ -33,6 +33,7 @@ package actor ChunkStore {
     let files: SegmentFiles
     let index: ChunkIndex
     let openRecords = OpenRecords()
+    let unread = UnreadRecords()
     /// `nil` once the store is closed.
     private var lock: (any File)?
     let lane: DiskLane
@@ -150,6 +151,7 @@ package actor ChunkStore {
         case .done:
             self.counters.chunksStored.add()
             self.counters.bytesStored.add(UInt64(bytes))
+            self.unread.note(record)
             return .stored
         case .full:
             self.counters.refusedFull.add()

@@ -13,6 +13,7 @@ extension ChunkStore {
         package let badFrames: Counter
         package let lookups: Counter
         package let cachedReads: Counter
+        package let directReads: Counter
         package let refusedFull: Counter
         package let refusedOverloaded: Counter
         package let recordsRecovered: Counter
@@ -48,6 +49,9 @@ extension ChunkStore {
             self.cachedReads = registry.counter(
                 "holdfast_store_cached_reads_total",
                 help: "Reads served from the page cache, without a disk's threads.")
+            self.directReads = registry.counter(
+                "holdfast_store_direct_reads_total",
+                help: "First reads of new chunks that bypassed the page cache.")
             self.refusedFull = registry.counter(
                 "holdfast_store_refused_full_total",
                 help: "Chunks refused because the disk was full.")

@@ -34,7 +34,7 @@ final class OpenRecords: Sendable {
             let offset = self.range(of: run).lowerBound
             return StoredFrames(
                 chunkSealedBytes: self.location.sealedBytes, frames: Array(self.frames[run]),
-                read: { read($0, offset) })
+                read: { read($0, offset) ? UnsafeRawBufferPointer($0) : nil })
         }
     }
 

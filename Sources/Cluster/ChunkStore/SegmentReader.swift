@@ -55,6 +55,34 @@ struct SegmentReader {
         return result
     }
 
+    /// Like `offer`, for all frames of an `UnreadRecords` entry. One request to the disk fetches
+    /// them with their header, and bypasses the page cache. `nil` says nothing about the record.
+    func offerDirectly(
+        _ name: ChunkName, at location: ChunkIndex.Location, to reader: StoredFrames.Reader
+    ) throws(Failure) -> [UInt8]? {
+        guard location.recordBytes <= UnreadRecords.maxRecordBytes else { return nil }
+        // With one size for all records, the pool nearly always has a buffer.
+        let buffer = AlignedBufferPool.shared.take(capacityBytes: UnreadRecords.maxRecordBytes)
+        defer { AlignedBufferPool.shared.recycle(buffer) }
+        let blocks = UnsafeMutableRawBufferPointer(
+            rebasing: buffer.bytes[..<Int(location.recordBytes)])
+        let start = SegmentFormat.headerBytes(frameCount: Int(location.frameCount))
+        let end = start + Int(location.sealedBytes)
+        do throws(FileError) {
+            let file = try self.files.file(location.segment)
+            guard try file.readBlocks(into: blocks, at: location.offset) >= end else { return nil }
+        } catch { throw .file(error) }
+        let header = Self.header(Array(blocks[..<start]), location.segment, location.offset)
+        guard case .chunk(let record)? = header, record.name == name,
+            record.sealedBytes == end - start
+        else { return nil }
+        let sealed = UnsafeRawBufferPointer(rebasing: blocks[start..<end])
+        return reader(
+            StoredFrames(
+                chunkSealedBytes: location.sealedBytes, frames: record.frames, read: { _ in sealed }
+            ))
+    }
+
     /// Reads a record's header and all its frames with one request to the disk.
     func whole(
         _ name: ChunkName, at location: ChunkIndex.Location

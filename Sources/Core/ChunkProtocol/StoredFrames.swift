@@ -8,8 +8,9 @@ import Primitives
 
     public let chunkSealedBytes: UInt32
     public let frames: [SealedFrame]
-    /// Fills a buffer of exactly the frames' size, or returns `false`.
-    public let read: (UnsafeMutableRawBufferPointer) -> Bool
+    /// Returns the frames' bytes, or `nil` if reading fails. They are in the given buffer, which
+    /// has exactly their size, or else in the store's own, until the `Reader` returns.
+    public let read: (UnsafeMutableRawBufferPointer) -> UnsafeRawBufferPointer?
 }
 
 /// A read from the store in the same process.

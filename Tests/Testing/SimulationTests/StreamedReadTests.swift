@@ -11,14 +11,16 @@ import Testing
 
 /// What a large chunk costs to read, and what happens to its fast paths under faults.
 struct StreamedReadTests {
-    /// Stores one chunk of three slices. Its first frame is compressed, and its last is short.
+    /// Stores one chunk, by default of three slices. Its first frame is compressed, and its last is
+    /// short.
     private static func run(
-        isCoded: Bool = false, _ test: @escaping @Sendable (CodedObject) async throws -> Void
+        isCoded: Bool = false, randomBytes: Int = 2_100_000,
+        _ test: @escaping @Sendable (CodedObject) async throws -> Void
     ) throws {
         var settings = CodedObject.settings()
         settings.access.chunkBytes = 4 << 20
         settings.chunkDisks = [64 << 30]
-        let body = [UInt8](repeating: 7, count: 65_536) + bytes(2_100_000)
+        let body = [UInt8](repeating: 7, count: 65_536) + bytes(randomBytes)
         try CodedObject.run(settings, isCoded: isCoded, body: body) { object in
             for machine in object.cluster.machines {
                 machine.chunkDisks[0].conditions.evictionProbability = 0
@@ -65,6 +67,28 @@ struct StreamedReadTests {
             try await object.expectRead(10..<200_000, through: edge)
             expectEqual(counters.bytesChecksummed.value, checksummed)
             #expect(counters.framesRead.value >= 34)
+        }
+    }
+
+    @Test(.ci, arguments: [false, true])
+    func `only the first read of a new slice bypasses the page cache, and it is authenticated`(
+        isCorrupt: Bool
+    ) throws {
+        try Self.run(randomBytes: 300_000) { object in
+            let edge = object.copies[0]
+            if isCorrupt {
+                let disk = edge.chunkDisks[0]
+                let path = try #require(disk.filePaths.first { $0.hasSuffix(".segment") })
+                #expect(disk.flipBits(1, in: path, at: 100_000))
+            }
+            let counters = try #require(object.cluster.node(on: edge)?.store).counters
+            try await object.expectRead(through: edge)
+            expectEqual(counters.directReads.value, isCorrupt ? 0 : 1)
+            expectEqual(counters.badFrames.value, isCorrupt ? 1 : 0)
+            // A repair would write a new record.
+            guard !isCorrupt else { return }
+            try await object.expectRead(through: edge)
+            expectEqual(counters.directReads.value, 1)
         }
     }
 

@@ -81,6 +81,27 @@ package final class ChunkDisk: Sendable {
     package func run<Value: Sendable>(
         leavesOnStall: Bool = false, _ work: @escaping @Sendable (ChunkStore) async -> Value
     ) async -> Value? {
+        await self.call(leavesOnStall: leavesOnStall) { store, finish in
+            self.loop.spawn { finish(await work(store)) }
+        }
+    }
+
+    /// Like `run`, for work that goes straight to a thread of the disk, and from there back to the
+    /// caller. The call ends on that thread: if it ended on the caller's loop, a stalled request
+    /// would make a finished read look like a hung disk.
+    func runBlocking<Value: Sendable>(
+        _ work: @escaping @Sendable (ChunkStore) -> Value
+    ) async -> Value? {
+        await self.call(leavesOnStall: false) { store, finish in
+            self.lane.start(orOn: self.loop, { work(store) }, then: finish)
+        }
+    }
+
+    /// Admits a call, and waits until `start` has passed its result on, or the disk is given up.
+    private func call<Value: Sendable>(
+        leavesOnStall: Bool,
+        _ start: (ChunkStore, _ finish: @escaping @Sendable (Value) -> Void) -> Void
+    ) async -> Value? {
         await withUnsafeContinuation { (answer: UnsafeContinuation<Value?, Never>) in
             let admitted = self.state.withLock { state -> (ChunkStore, Int)? in
                 guard let store = state.store, !state.isHung, !(leavesOnStall && state.isStalled)
@@ -93,8 +114,7 @@ package final class ChunkDisk: Sendable {
                 return (store, state.nextCall)
             }
             guard let (store, call) = admitted else { return answer.resume(returning: nil) }
-            self.loop.spawn {
-                let value = await work(store)
+            start(store) { value in
                 let isAwaited = self.state.withLock { state in
                     state.calls -= 1
                     return state.callers.removeValue(forKey: call) != nil

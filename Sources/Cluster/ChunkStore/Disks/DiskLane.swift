@@ -26,14 +26,33 @@ package final class DiskLane: Sendable {
     func run<Value: Sendable, Failure: Error>(
         _ work: @escaping @Sendable () throws(Failure) -> Value
     ) async throws(Failure) -> Value {
-        let job = self.jobs.withLock { jobs in
-            jobs.next += 1
-            return jobs.next
-        }
+        let job = self.newJob()
         defer { self.jobs.withLock { $0.ages[job] = nil } }
         return try await self.environment.blocking(self.lane) { () throws(Failure) -> Value in
             self.jobs.withLock { $0.ages[job] = .zero }
             return try work()
+        }
+    }
+
+    /// Like `run`, but passes the result to `done`. See `Environment.startBlocking`.
+    func start<Value: Sendable>(
+        orOn loop: any EventLoop, _ work: @escaping @Sendable () -> Value,
+        then done: @escaping @Sendable (Value) -> Void
+    ) {
+        let job = self.newJob()
+        self.environment.startBlocking(self.lane, orOn: loop) {
+            self.jobs.withLock { $0.ages[job] = .zero }
+            return work()
+        } then: { value in
+            self.jobs.withLock { $0.ages[job] = nil }
+            done(value)
+        }
+    }
+
+    private func newJob() -> Int {
+        self.jobs.withLock { jobs in
+            jobs.next += 1
+            return jobs.next
         }
     }
 

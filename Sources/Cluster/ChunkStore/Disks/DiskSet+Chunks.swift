@@ -208,14 +208,14 @@ extension DiskSet {
     /// Returns an intact answer if any disk has one, or else a bad one.
     private func best<Value: Sendable>(
         of name: ChunkName, likelyOn likely: ChunkDisk? = nil,
-        _ read: @escaping @Sendable (ChunkStore) async -> Value, quality: (Value) -> Quality
+        _ read: (ChunkDisk) async -> Value?, quality: (Value) -> Quality
     ) async -> Value? {
-        if let answer = await likely?.run(read), quality(answer) == .intact { return answer }
+        if let likely, let answer = await read(likely), quality(answer) == .intact { return answer }
         var bad: Value?
         // The chunk may move to another disk between the lookup and the read.
         for _ in 0..<min(2, self.disks.count) where bad == nil {
             for disk in await self.holders(of: name) {
-                guard let answer = await disk.run(read) else { continue }
+                guard let answer = await read(disk) else { continue }
                 switch quality(answer) {
                 case .intact: return answer
                 case .bad: bad = bad ?? answer
@@ -235,9 +235,6 @@ extension DiskSet {
     }
 
     /// Reads for the edge in this process.
-    ///
-    /// The disk's threads are awaited on the store's loop. On the caller's, a stalled request would
-    /// make a read that has long ended look like a hung disk.
     package func read(local reads: [LocalReadRequest]) async -> [LocalReadResult] {
         if reads.count == 1 { return [await self.read(reads[0])] }
         return await reads.concurrentMap { await self.read($0) }
@@ -265,7 +262,7 @@ extension DiskSet {
         let name = local.request.name
         let likely = self.disks.count > 1 ? self.disk(withOpen: name) : nil
         let found = await self.best(of: name, likelyOn: likely) {
-            await $0.read(local)
+            await $0.runBlocking { $0.readBlocking(local) }
         } quality: {
             if case .found(_, let lengths) = $0.head, !lengths.contains(0) { return .intact }
             return $0.head == .missing ? .missing : .bad
@@ -282,7 +279,9 @@ extension DiskSet {
             let size = cached.frames.sealedBytes
             let sealed = [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
                 let bytes = UnsafeMutableRawBufferPointer(start: buffer.baseAddress, count: size)
-                count = cached.read(bytes) ? size : 0
+                let isFilled =
+                    cached.read(bytes)?.baseAddress == UnsafeRawPointer(bytes.baseAddress)
+                count = isFilled ? size : 0
             }
             guard !sealed.isEmpty else { return nil }
             self.counters.bytesChecksummed.add(UInt64(size))
@@ -302,7 +301,7 @@ extension DiskSet {
         of name: ChunkName, fromDevice: Bool = false
     ) async -> (CopyChunkResponse, [UInt8]) {
         let found = await self.best(of: name) {
-            await $0.copy(of: name, fromDevice: fromDevice)
+            await $0.run { await $0.copy(of: name, fromDevice: fromDevice) }
         } quality: {
             if case .found(_, let bad) = $0.0, bad.isEmpty { return .intact }
             return $0.0 == .missing ? .missing : .bad
@@ -312,7 +311,7 @@ extension DiskSet {
 
     package func check(_ name: ChunkName) async -> ChunkCheck {
         let found = await self.best(of: name) {
-            await $0.check(name)
+            await $0.run { await $0.check(name) }
         } quality: {
             if case .intact = $0 { return .intact }
             return $0 == .missing ? .missing : .bad

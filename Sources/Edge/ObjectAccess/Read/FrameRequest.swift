@@ -53,6 +53,7 @@ package struct FrameRequest: Sendable {
     ///
     /// The cipher allows no partial overlap of a frame and its own plaintext, so such a frame is
     /// moved first. A large buffer has one frame to spare, which keeps the two apart throughout.
+    /// If the store has read the frames already, they are decrypted from its buffer.
     func decryptInPlace(_ stored: StoredFrames) -> [UInt8]? {
         let (size, sealedBytes) = (self.plainBytes, stored.frames.sealedBytes)
         let fits = zip(self.frames, stored.frames).allSatisfy { number, frame in
@@ -65,13 +66,16 @@ package struct FrameRequest: Sendable {
         let capacity = size + self.frames.count * FrameCodec.tagBytes + spare
         let plain = [UInt8](unsafeUninitializedCapacity: capacity) { buffer, count in
             let bytes = UnsafeMutableRawBufferPointer(buffer)
-            var start = capacity - sealedBytes
-            guard stored.read(UnsafeMutableRawBufferPointer(rebasing: bytes[start..<capacity]))
-            else { return }
+            let space = UnsafeMutableRawBufferPointer(
+                rebasing: bytes[(capacity - sealedBytes)..<capacity])
+            guard var rest = stored.read(space)?[...] else { return }
             for (number, frame) in zip(self.frames, stored.frames) {
                 let length = Int(frame.sealedBytes)
                 let end = count + self.layout.plainRange(ofFrame: number).count
-                var sealed = UnsafeRawBufferPointer(rebasing: bytes[start..<start + length])
+                var sealed = UnsafeRawBufferPointer(rebasing: rest.prefix(length))
+                // The frame's offset, which is outside `bytes` if it is in the store's buffer.
+                let start =
+                    Int(bitPattern: sealed.baseAddress) &- Int(bitPattern: bytes.baseAddress)
                 if count < start, start < end {
                     let moved = UnsafeMutableRawBufferPointer(
                         rebasing: bytes[count..<count + length])
@@ -83,7 +87,7 @@ package struct FrameRequest: Sendable {
                         sealed, number: number, isLast: number == self.layout.frameCount - 1,
                         into: UnsafeMutableRawBufferPointer(rebasing: bytes[count..<end]))
                 else { return }
-                (count, start) = (end, start + length)
+                (count, rest) = (end, rest.dropFirst(length))
             }
         }
         return plain.count == size ? plain : nil

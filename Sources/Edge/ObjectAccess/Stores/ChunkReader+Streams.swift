@@ -40,8 +40,9 @@ extension ChunkReader {
             let watched = StoredFrames(
                 chunkSealedBytes: cached.chunkSealedBytes, frames: cached.frames
             ) { buffer in
-                wasRead = cached.read(buffer)
-                return wasRead
+                let bytes = cached.read(buffer)
+                wasRead = bytes != nil
+                return bytes
             }
             return wanted.decryptInPlace(watched)
         }
