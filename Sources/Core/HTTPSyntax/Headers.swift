@@ -54,7 +54,7 @@ public struct Headers: Sendable {
     /// expecting one value rejects them instead of overlooking one. Invalid UTF-8 is replaced;
     /// compare bytes if that matters.
     public func text(_ name: StaticString) -> String? {
-        self.combined(name).map { String(repairing: $0) }
+        self.combinedSlice(name).map { String(repairing: $0) }
     }
 
     /// Returns the values of a list-based header as one list (RFC 9110 §5.3), or `nil` if it is
@@ -67,8 +67,31 @@ public struct Headers: Sendable {
     /// Returns the values joined by commas without spaces, as in Amazon S3 signatures, or `nil` if
     /// the header is absent.
     public func combined(_ name: StaticString) -> [UInt8]? {
-        let values = self.all(name)
-        return values.isEmpty ? nil : Array(values.joined(separator: [ByteClass.comma]))
+        self.combinedSlice(name).map { Array($0) }
+    }
+
+    /// Returns what `combined` does, without a copy unless the header is repeated.
+    public func combinedSlice(_ name: StaticString) -> ArraySlice<UInt8>? {
+        var combined: ArraySlice<UInt8>?
+        for line in self.lines where self.isNamed(line, name) {
+            combined?.append(ByteClass.comma)
+            combined?.append(contentsOf: self.bytes[line.value])
+            if combined == nil { combined = self.bytes[line.value] }
+        }
+        return combined
+    }
+
+    /// Returns what follows the scheme in `Authorization` (RFC 9110 §11.4), or `nil` if the header
+    /// is absent or has another scheme.
+    ///
+    /// - Parameter scheme: The scheme in lower case.
+    public func credentials(scheme: StaticString) -> ArraySlice<UInt8>? {
+        let count = scheme.utf8CodeUnitCount
+        guard let value = self.combinedSlice("authorization"), value.count > count + 1,
+            value[value.startIndex + count] == ByteClass.space,
+            value.withUnsafeBytes({ $0.equals(0..<count, ignoringCaseOf: scheme) })
+        else { return nil }
+        return value.dropFirst(count + 1)
     }
 
     /// Returns the value as a string, or `nil` if the header is absent or empty.

@@ -176,11 +176,11 @@ extension RequestHead {
     /// Whether the request is signed for S3 or is a CORS preflight. Such a request addresses a
     /// bucket, even if the bucket is named like a WebDAV path prefix.
     package var isOnlyForS3: Bool {
-        let isPresigned = QueryParameter.split(self.query ?? []).contains {
+        let isPresigned = self.query.map(QueryParameter.split)?.contains {
             let name = String(repairing: $0.name).lowercased()
             return name == "x-amz-signature" || name == "signature"
         }
-        return isPresigned || self.headers.contains("access-control-request-method")
-            || self.headers.text("authorization")?.hasPrefix("AWS") == true
+        return isPresigned == true || self.headers.contains("access-control-request-method")
+            || self.headers.first("authorization")?.starts(with: "AWS".utf8) == true
     }
 }

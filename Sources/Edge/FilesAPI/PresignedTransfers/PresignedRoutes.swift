@@ -120,9 +120,3 @@ extension FilesAPI {
         return Refusal.notSignedIn
     }
 }
-
-extension RequestHead {
-    var hasBearerToken: Bool {
-        self.headers.text("authorization")?.prefix(7).lowercased() == "bearer "
-    }
-}

@@ -72,9 +72,7 @@ extension Gateway {
     ///
     /// - Throws: 403 if the session is invalid or scoped.
     package func authorizeBearer(of exchange: APIExchange) async throws -> Authorized<S3Signer>? {
-        guard let header = exchange.head.headers.text("authorization"),
-            header.lowercased().hasPrefix("bearer ")
-        else { return nil }
+        guard exchange.head.hasBearerToken else { return nil }
         do {
             return try await self.authorizeSession(of: exchange).map { signedIn in
                 guard signedIn.session.mayManageAccount else {

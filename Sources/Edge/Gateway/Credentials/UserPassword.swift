@@ -82,7 +82,8 @@ extension Gateway {
     /// - Throws: A `Denial` if they are invalid; 401 if the password is wrong or two-factor
     ///   authentication is on; or 429 after too many attempts.
     package func authorize(
-        name: String, password: String, label: String, for exchange: APIExchange
+        name: String, password: String, label: @autoclosure () -> String,
+        for exchange: APIExchange
     ) async throws -> Authorized<SignedInUser> {
         // An app password is a session's token, which names its user, so `name` isn't needed.
         guard BearerToken(password) == nil else {
@@ -94,7 +95,7 @@ extension Gateway {
             }
         }
         let signIn = UserAuthenticator.SignIn(
-            name: name, password: password, label: label, address: exchange.clientAddress,
+            name: name, password: password, label: label(), address: exchange.clientAddress,
             scope: .allFiles, lifetimeSeconds: PasswordSessions.sessionSeconds)
         return try await self.authorize(
             UserPassword(users: self.users, signIn: signIn), for: exchange)

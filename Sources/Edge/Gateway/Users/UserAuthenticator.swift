@@ -129,27 +129,16 @@ package final class UserAuthenticator: Sendable {
 
     /// Returns the session token in the request's `Authorization` header or cookie.
     package static func token(of exchange: APIExchange) -> String? {
-        if let header = exchange.head.headers.text("authorization") {
-            // Every S3 request comes here twice, and splitting a string is slow.
-            if header.hasBytePrefix("AWS4-") { return nil }
-            let words = header.splitBytes(separator: " ", maxSplits: 1)
-            guard words.count == 2 else { return nil }
-            switch words[0].lowercased() {
-            case "bearer": return String(words[1])
-            case "basic": return Self.credentials(of: exchange.head)?.password
-            default: return nil
-            }
-        }
-        return exchange.head.headers.text("cookie").flatMap(
-            SessionCookie(for: exchange).token)
+        let headers = exchange.head.headers
+        if let token = headers.credentials(scheme: "bearer") { return String(repairing: token) }
+        if headers.contains("authorization") { return Self.credentials(of: exchange.head)?.password }
+        return headers.text("cookie").flatMap { SessionCookie(for: exchange).token(in: $0) }
     }
 
     /// Returns the credentials of HTTP Basic authentication (RFC 7617).
     package static func credentials(of request: RequestHead) -> (name: String, password: String)? {
-        guard let header = request.headers.text("authorization") else { return nil }
-        let words = header.splitBytes(separator: " ", maxSplits: 1)
-        guard words.count == 2, words[0].lowercased() == "basic",
-            let plain = Base64.decode(String(words[1])),
+        guard let encoded = request.headers.credentials(scheme: "basic"),
+            let plain = Base64.decode(String(repairing: encoded)),
             let colon = plain.firstIndex(of: UInt8(ascii: ":"))
         else { return nil }
         return (Self.text(plain[..<colon]), Self.text(plain[(colon + 1)...]))
@@ -324,6 +313,10 @@ package final class UserAuthenticator: Sendable {
         try await self.cluster.query(UserSessionsQuery(of: user), deadline: self.deadline).found
             ?? []
     }
+}
+
+extension RequestHead {
+    package var hasBearerToken: Bool { self.headers.credentials(scheme: "bearer") != nil }
 }
 
 extension APIExchange {

@@ -29,13 +29,24 @@ public struct BearerToken: Equatable, Sendable {
 
     /// Parses a token. Returns `nil` if it is malformed.
     public init?(_ text: String) {
-        let words = text.split(separator: "_", maxSplits: 2)
-        guard words.count == 3, let kind = Kind(rawValue: String(words[0])),
-            words[1].utf8.count == 4, let slot = UInt16(words[1], radix: 16)
-        else { return nil }
+        var text = text
+        guard let (kind, slot) = text.withUTF8(Self.parse) else { return nil }
         self.kind = kind
-        self.slot = Slot(rawValue: slot)
+        self.slot = slot
         self.text = text
+    }
+
+    private static func parse(_ bytes: UnsafeBufferPointer<UInt8>) -> (Kind, Slot)? {
+        let separator = UInt8(ascii: "_")
+        guard bytes.count > 8, bytes[2] == separator, bytes[7] == separator,
+            let kind = Kind(rawValue: String(repairing: bytes[..<2]))
+        else { return nil }
+        var slot: UInt16 = 0
+        for byte in bytes[3..<7] {
+            guard let digit = Hex.digit(byte) else { return nil }
+            slot = slot << 4 | UInt16(digit)
+        }
+        return (kind, Slot(rawValue: slot))
     }
 
     /// Returns the path of the web app's page at which a user accepts this invitation.
