@@ -33,7 +33,7 @@ let uncheckedText = [
 /// The only code that may create a `Subject`.
 private let subjectSources = [
     // A credential, for its holder.
-    "Edge/Gateway/Credentials/", "Edge/Gateway/Users/SignedInUser+Subject.swift",
+    "Edge/Gateway/Credentials/", "Edge/Gateway/Users/SessionUser.swift",
     "Core/Catalog/Drives/Sharing/ShareLink.swift", "Edge/DriveAccess/DriveAccess+ShareLinks.swift",
     // A user's stored job, webhook or mail, for that user.
     "Edge/DriveAccess/DriveJobs.swift", "Cluster/Integrations/Webhooks/WebhookDispatch.swift",

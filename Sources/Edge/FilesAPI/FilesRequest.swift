@@ -15,7 +15,7 @@ import Signing
 /// An authenticated request to the files API, with everything that an operation needs to serve it.
 struct FilesRequest: DriveRequest {
     enum Caller {
-        case user(SignedInUser)
+        case user(SessionUser)
         case signedURL(DriveURLs.Verified)
         /// The request has no valid session, for this reason.
         case anonymous(Denial)
@@ -27,7 +27,7 @@ struct FilesRequest: DriveRequest {
     var users: UserAuthenticator { self.gateway.users }
     var urls: DriveURLs { self.gateway.driveURLs }
     /// The user and session, or `nil` for anonymous requests and signed URLs.
-    private(set) var signedIn: SignedInUser?
+    private(set) var signedIn: SessionUser?
     /// The request's credential, if it is a signed URL.
     private(set) var signedURL: DriveURLs.Verified?
     /// The decoded path segments that matched each `{}` of the route.
@@ -139,7 +139,7 @@ struct FilesRequest: DriveRequest {
     }
 
     /// Like `signedIn`, but throws 401 if there is none.
-    var caller: SignedInUser {
+    var caller: SessionUser {
         get throws {
             guard let signedIn else { throw Refusal.notSignedIn }
             return signedIn

@@ -75,8 +75,9 @@ package final class Gateway: Sendable {
                 throw refusal.denial ?? .failed(refusal.message)
             }
         }
-        if let session = identity.session {
+        if let signedIn = identity.signedIn {
             exchange.authorization.setRecentSignIn { [users = self.users] in
+                let session = signedIn.session
                 guard session.mayManageAccount else { throw Refusal.appCannotPurge }
                 guard try await users.isRecentlyAuthenticated(session) else {
                     throw Refusal.reauthenticationRequired

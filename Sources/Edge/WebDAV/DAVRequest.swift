@@ -17,14 +17,14 @@ package struct DAVRequest: DriveRequest {
     package let drives: DriveAccess
     package let mounts: Mounts
     package let directory: UserDirectory
-    package let signedIn: SignedInUser
+    package let signedIn: SessionUser
     /// The identity that drives check permissions against.
     package let subject: Subject
     /// Creates the hooks for a sync client in a drive, or is `nil` for other clients.
     package var makeDevice: ((DAVRequest, BucketName) -> any SyncDevice)?
 
     init(
-        _ exchange: APIExchange, _ user: Authorized<SignedInUser>, _ mounts: Mounts,
+        _ exchange: APIExchange, _ user: Authorized<SessionUser>, _ mounts: Mounts,
         _ directory: UserDirectory
     ) {
         let signedIn = user.holder

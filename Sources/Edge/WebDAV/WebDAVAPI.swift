@@ -68,7 +68,7 @@ package struct WebDAVAPI: EdgeAPI {
         _ exchange: APIExchange, _ credentials: (name: String, password: String)?
     ) async throws -> DAVRequest {
         do {
-            let user: Authorized<SignedInUser>
+            let user: Authorized<SessionUser>
             if let (name, password) = credentials {
                 user = try await self.gateway.authorize(
                     name: name, password: password, label: Self.sessionLabel(exchange.head),

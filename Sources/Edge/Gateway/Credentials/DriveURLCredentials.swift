@@ -25,7 +25,7 @@ private struct UserURL: Credential {
     {
         let policy = self.url.policy
         if earlier != nil { try await self.urls.urls.checkKey(of: self.url, lookups) }
-        var signedIn: SignedInUser?
+        var signedIn: SessionUser?
         if let session {
             signedIn = try await self.urls.users.session(
                 session, in: self.user.slot, lookups, since: earlier?.holder.signedIn)

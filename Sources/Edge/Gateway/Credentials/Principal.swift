@@ -30,7 +30,7 @@ package struct Principal: Equatable, Sendable {
     }
 
     /// Creates the principal of a session, which must not be scoped.
-    package init(of signedIn: SignedInUser) {
+    package init(of signedIn: SessionUser) {
         self.init(
             signedIn.user.name.owner, teams: signedIn.user.teams, label: signedIn.session.label)
         self.session = signedIn.session.token

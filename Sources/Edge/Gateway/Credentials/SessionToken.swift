@@ -22,10 +22,10 @@ struct SessionToken: Credential {
         (self.token, self.slot) = (TokenHash(of: text), secret.slot)
     }
 
-    func verify(_ lookups: Lookups, since earlier: Identity<SignedInUser>?) async throws
-        -> Identity<SignedInUser>
+    func verify(_ lookups: Lookups, since earlier: Identity<SessionUser>?) async throws
+        -> Identity<SessionUser>
     {
-        var found = try await self.users.session(
+        let found = try await self.users.session(
             self.token, in: self.slot, lookups, since: earlier?.holder)
         // App passwords keep working, since a device has no way to set up anything. Without a
         // password, two-factor authentication is up to the identity provider.
@@ -38,20 +38,21 @@ struct SessionToken: Credential {
             // The user may finish the setup at another edge, and must then be let in at once.
             self.users.forget(self.token)
             guard self.allowsSetup else { throw Refusal.twoFactorRequired }
-            found.needsTwoFactor = true
+            return Identity(
+                SessionUser(found.session, of: found.user, hasTwoFactor: false, needsTwoFactor: true))
         }
         return Identity(found)
     }
 }
 
-extension Identity<SignedInUser> {
-    init(_ found: SignedInUser) {
+extension Identity<SessionUser> {
+    init(_ found: SessionUser) {
         self.init(
             found, sender: .user(found.user.name.text),
             limits: .init(
                 expires: found.session.expires,
                 signIn: DriveJob.SignIn(session: found.session.token, epoch: found.session.epoch)),
-            session: found.session)
+            signedIn: found)
     }
 }
 
@@ -62,7 +63,7 @@ extension Gateway {
     /// - Throws: A `Denial` if it has no valid token, which each API reports in its own way.
     package func authorizeSession(
         of exchange: APIExchange, allowsSetup: Bool = false
-    ) async throws -> Authorized<SignedInUser> {
+    ) async throws -> Authorized<SessionUser> {
         guard let text = UserAuthenticator.token(of: exchange) else { throw Denial.noCredential }
         return try await self.authorize(
             SessionToken(text, self.users, allowsSetup: allowsSetup), for: exchange)

@@ -13,8 +13,8 @@ struct UserPassword: Credential {
     let users: UserAuthenticator
     let signIn: UserAuthenticator.SignIn
 
-    func verify(_ lookups: Lookups, since earlier: Identity<SignedInUser>?) async throws
-        -> Identity<SignedInUser>
+    func verify(_ lookups: Lookups, since earlier: Identity<SessionUser>?) async throws
+        -> Identity<SessionUser>
     {
         // A lease would tell a right guess from a wrong one while guesses are throttled.
         Basis.current?.noteUntracked()
@@ -31,7 +31,7 @@ struct UserPassword: Credential {
         return Identity(current)
     }
 
-    private func open(_ lookups: Lookups, since earlier: SignedInUser?) async throws -> SignedInUser
+    private func open(_ lookups: Lookups, since earlier: SessionUser?) async throws -> SessionUser
     {
         let (name, sessions) = (self.signIn.name, self.users.byPassword)
         let login = EmailAddress(name)?.text ?? UserName(typed: name)?.text ?? ""
@@ -65,7 +65,7 @@ struct UserPassword: Credential {
     }
 
     /// With two-factor authentication, the password alone isn't enough.
-    private func isEnough(for found: SignedInUser, by deadline: Instant) async throws -> Bool {
+    private func isEnough(for found: SessionUser, by deadline: Instant) async throws -> Bool {
         let policy = try await self.users.directory.policy(deadline: deadline)
         let isAllowed = try await self.users.directory.config(deadline: deadline).allowsPasswords
         return !found.hasTwoFactor && !policy.requiresTwoFactor
@@ -84,7 +84,7 @@ extension Gateway {
     package func authorize(
         name: String, password: String, label: @autoclosure () -> String,
         for exchange: APIExchange
-    ) async throws -> Authorized<SignedInUser> {
+    ) async throws -> Authorized<SessionUser> {
         // An app password is a session's token, which names its user, so `name` isn't needed.
         guard BearerToken(password) == nil else {
             do {

@@ -37,7 +37,7 @@ package struct DriveURLs: Sendable {
         package let policy: SignedURLPolicy
         package let subject: Subject
         /// The session that the URL is bound to, if any.
-        var signedIn: SignedInUser?
+        var signedIn: SessionUser?
         /// See `DriveURLs.publicMaxAge`.
         package var publicMaxAge: Int64?
     }
@@ -71,7 +71,7 @@ package struct DriveURLs: Sendable {
     ///
     /// The same arguments yield the same URLs until the key is rotated, so caches recognize them.
     package func sign(
-        _ targets: [Target], _ options: Options, for signedIn: SignedInUser, deadline: Instant
+        _ targets: [Target], _ options: Options, for signedIn: SessionUser, deadline: Instant
     ) async throws -> [String] {
         guard options.isBoundToSession || signedIn.session.mayManageAccount else {
             throw Refusal(

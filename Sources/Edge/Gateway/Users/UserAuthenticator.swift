@@ -7,7 +7,6 @@ import IORuntime
 import ObjectAccess
 import Primitives
 import Signing
-import Wire
 
 /// Authenticates users by session token, and signs them in by password.
 ///
@@ -18,11 +17,9 @@ package final class UserAuthenticator: Sendable {
     let cluster: ClusterClient
     private let passwords: PasswordHashing
     /// Sessions by their tokens' hashes. A revoked one may still work for the cache's lifetime.
-    private let known = TTLCache<[UInt8], Result<SignedInUser, Denial>>(
+    private let known = TTLCache<SIMD4<UInt64>, Result<SessionUser, Denial>>(
         lifetime: UserAuthenticator.cacheLifetime, maxEntries: 100_000, maxNegativeEntries: 1_000,
-        sizeBytes: {
-            if case .success(let found) = $0 { 512 + 2 * found.encoded.count } else { 0 }
-        },
+        sizeBytes: { if case .success(let found) = $0 { found.sizeBytes } else { 0 } },
         owner: { if case .success(let found) = $0 { found.user.name.text } else { nil } })
     let byPassword: PasswordSessions
     let failures: FailedSignIns
@@ -54,14 +51,15 @@ package final class UserAuthenticator: Sendable {
     /// - Parameter earlier: The session as the request found it at first, if it checks again.
     /// - Throws: A `Denial` if the session is unknown, or has ended.
     func session(
-        _ token: TokenHash, in slot: Slot, _ lookups: Lookups, since earlier: SignedInUser? = nil
-    ) async throws -> SignedInUser {
+        _ token: TokenHash, in slot: Slot, _ lookups: Lookups, since earlier: SessionUser? = nil
+    ) async throws -> SessionUser {
         // The user of a known session doesn't queue with unauthenticated clients to reload it.
-        if case .success(let last) = self.known.lastValue(token.sha256) {
-            TenantContext.current.identify(as: .user(last.user.name.text))
+        let key = token.words
+        if case .success(let last) = self.known.lastValue(key) {
+            TenantContext.current.identify(as: last.tenant)
         }
         let known = try await self.known.value(
-            token.sha256, in: self.environment, deadline: lookups.deadline,
+            key, in: self.environment, deadline: lookups.deadline,
             bypassCache: lookups.freshness == .current
         ) { try await self.load(token, in: slot, deadline: lookups.deadline) }
         guard let found = try known?.get() else { throw Denial.unknown(.session) }
@@ -76,11 +74,12 @@ package final class UserAuthenticator: Sendable {
 
     private func load(
         _ token: TokenHash, in slot: Slot, deadline: Instant
-    ) async throws -> Result<SignedInUser, Denial>? {
+    ) async throws -> Result<SessionUser, Denial>? {
         let query = UserSessionQuery(token, in: slot)
         if let found = try await self.directory.find(query, deadline: deadline) {
             self.noteUse(of: found.session)
-            return .success(found)
+            return .success(
+                SessionUser(found.session, of: found.user, hasTwoFactor: found.hasTwoFactor))
         }
         // The session doesn't work. A second query finds out why, for the operator's `Denial`.
         return try await self.directory.find(EndedSessionQuery(token, in: slot), deadline: deadline)
@@ -300,18 +299,25 @@ package final class UserAuthenticator: Sendable {
         let outcome = try await self.cluster.submit(
             RevokeUserSession(session, of: user, endsJobs: endsJobs), deadline: exchange.deadline)
         exchange.authorization.noteWrite()
-        self.known.forget(session.sha256)
+        self.known.forget(session.words)
         return outcome == .sessionRevoked
     }
 
     /// Evicts a session from this edge's cache after its user has changed. Other edges refresh
     /// within a second.
-    package func forget(_ session: TokenHash) { self.known.forget(session.sha256) }
+    package func forget(_ session: TokenHash) { self.known.forget(session.words) }
 
     /// Returns a user's active sessions.
     package func sessions(of user: UserName) async throws -> [UserSession] {
         try await self.cluster.query(UserSessionsQuery(of: user), deadline: self.deadline).found
             ?? []
+    }
+}
+
+extension TokenHash {
+    /// The hash as a dictionary's key, which needs no reference count, and is hashed in four steps.
+    fileprivate var words: SIMD4<UInt64> {
+        self.sha256.withUnsafeBytes { $0.loadUnaligned(as: SIMD4<UInt64>.self) }
     }
 }
 

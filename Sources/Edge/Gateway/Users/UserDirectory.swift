@@ -193,7 +193,7 @@ import Primitives
     /// that begins with each word of the text. Without the directory, the latter are only the
     /// caller's own teams. A changed name is found after about a second.
     package func search(
-        _ text: String, by caller: SignedInUser, isExact: Bool = false
+        _ text: String, by caller: SessionUser, isExact: Bool = false
     ) async throws -> (exact: Entry?, others: [Entry], isTruncated: Bool) {
         let policy = try await self.policy(deadline: self.deadline)
         let seesAll =

@@ -1,4 +1,3 @@
-import Catalog
 import Primitives
 
 /// Something that a request presents to get access: a session token, a signature, a link.
@@ -43,5 +42,5 @@ package enum Sender: Sendable {
     /// When the credential expires, and who may use it. Its leases inherit both.
     package let limits: Authorization.Limits
     /// The session, if the credential is one itself. A URL that a session has signed is none.
-    package var session: UserSession?
+    package var signedIn: SessionUser?
 }

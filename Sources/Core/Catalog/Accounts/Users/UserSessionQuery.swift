@@ -37,12 +37,6 @@ import Wire
     public let user: User
     /// Whether the user has two-factor authentication turned on.
     public private(set) var hasTwoFactor = false
-    /// Whether the session may only set up two-factor authentication. The edge derives it from the
-    /// `AccountPolicy`, so a group's answer never sets it.
-    public var needsTwoFactor = false
-
-    /// Returns whether the user is an administrator and has recently entered the password.
-    public func actsAsAdministrator(at now: Timestamp) -> Bool {
-        self.user.isAdministrator && self.session.isRecentlyAuthenticated(at: now)
-    }
+    /// Always `false`, but part of the format. An edge derives it from the `AccountPolicy`.
+    public private(set) var needsTwoFactor = false
 }
