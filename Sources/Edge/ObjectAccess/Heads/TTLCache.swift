@@ -17,9 +17,9 @@ import Synchronization
 /// Each value keeps what its load has read, and adds that to the `Basis` of every task that uses
 /// it.
 ///
-/// The methods are inlinable because signed URLs and signatures need several lookups per request,
-/// and generic code is slow across modules unless it is specialized.
-package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
+/// Every request makes several lookups, and generic code is slow across modules unless it is
+/// specialized. So the methods are inlinable, which takes effect only in a public class.
+public final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     @usableFromInline typealias Outcome = Result<Loaded, any Error>
     /// Receives `nil` if the loading caller was cancelled or lost access. A waiter then loads.
     @usableFromInline typealias Waiter = UnsafeContinuation<Outcome?, Never>
@@ -27,18 +27,18 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     @usableFromInline struct Loaded: Sendable {
         /// The value, or `nil` if the key doesn't exist.
         @usableFromInline let value: Value?
-        let reads: [Basis.Read]?
+        @usableFromInline let reads: LoadedReads
 
         /// Returns the value to a task, which now depends on what the load has read.
-        @usableFromInline func use() -> Value? {
-            Basis.current?.note(self.reads)
+        @inlinable func use() -> Value? {
+            self.reads.note()
             return self.value
         }
     }
 
     @usableFromInline struct Entry: Sendable {
         @usableFromInline let loaded: Loaded
-        @usableFromInline var value: Value? { self.loaded.value }
+        @inlinable var value: Value? { self.loaded.value }
         /// When the load began. The value may be that old.
         @usableFromInline let loadedAt: Instant
         /// When the last load was attempted, even if it failed.
@@ -49,7 +49,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
         /// The name of the tenant that the entry is charged to.
         @usableFromInline let owner: String
         /// Rises with each entry that is stored.
-        let number: UInt64
+        @usableFromInline let number: UInt64
 
         @usableFromInline init(
             _ loaded: Loaded, loadedAt: Instant, sizeBytes: Int, owner: String, number: UInt64
@@ -62,8 +62,9 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
             self.attemptedAt = loadedAt
         }
 
-        @usableFromInline func use() -> Value? {
-            PlantedBug.forgetCachedLookup.isPlanted ? self.value : self.loaded.use()
+        @inlinable func use() -> Value? {
+            self.loaded.reads.noteForHit()
+            return self.value
         }
     }
 
@@ -160,7 +161,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     ///   - bypassCache: Whether the value must come from a load that begins after this call.
     ///   - acceptsEarlierLoad: Whether a bypass is content with a load that is in progress.
     /// - Throws: The error of `fetch`, or of the shared load that this call joined.
-    @inlinable package func value(
+    @inlinable public func value(
         _ key: Key, in environment: any Environment, deadline: Instant, bypassCache: Bool = false,
         acceptsEarlierLoad: Bool = false, fetch: () async throws -> Value?
     ) async throws -> Value? {
@@ -228,7 +229,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     ///   - deadline: The deadline for the load if there is no stale value.
     ///   - isUnavailable: Whether an error means that metadata didn't respond.
     /// - Throws: The error of `fetch`, if it is another error or there is no stale value.
-    @inlinable package func valueOrStale(
+    @inlinable public func valueOrStale(
         _ key: Key, in environment: any Environment, deadline: Instant,
         isUnavailable: @escaping @Sendable (any Error) -> Bool = { _ in true },
         fetch: @escaping @Sendable (_ deadline: Instant) async throws -> Value?
@@ -301,7 +302,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     ) async throws -> Loaded {
         let basis = Basis(at: now, history: Basis.current?.history)
         let value = try await basis.record(fetch)
-        return Loaded(value: value, reads: basis.reads)
+        return Loaded(value: value, reads: LoadedReads(basis))
     }
 
     /// Records a failed lookup in the task's `Basis`, and returns the error.
@@ -315,10 +316,9 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
 
     /// Lets an entry expire early if what it has read was invalidated, so that the task can still
     /// get a lease. During an outage it remains as a stale value.
-    @usableFromInline func expireIfChanged(_ key: Key) {
-        guard let hasChanged = Basis.current?.history,
-            let entry = self.state.withLock({ $0.cached[key] }),
-            hasChanged(entry.loaded.reads ?? [], entry.attemptedAt)
+    @inlinable func expireIfChanged(_ key: Key) {
+        guard LoadedReads.hasHistory, let entry = self.state.withLock({ $0.cached[key] }),
+            entry.loaded.reads.hasChanged(since: entry.attemptedAt)
         else { return }
         self.state.withLock { state in
             guard state.cached[key]?.number == entry.number else { return }
@@ -350,7 +350,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     }
 
     /// Returns the cached value, however old it is. No decision may rest on it: see `Basis`.
-    @inlinable package func lastValue(_ key: Key) -> Value? {
+    @inlinable public func lastValue(_ key: Key) -> Value? {
         self.state.withLock { $0.cached[key]?.value }
     }
 
@@ -358,7 +358,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     package func contains(_ key: Key, at now: Instant) -> Bool { self.valid(key, at: now) != nil }
 
     /// Evicts the key's value if it satisfies `matches`. Loads in progress won't be cached.
-    @inlinable package func forget(_ key: Key, if matches: (Value) -> Bool = { _ in true }) {
+    @inlinable public func forget(_ key: Key, if matches: (Value) -> Bool = { _ in true }) {
         self.state.withLock { state in
             for index in (state.loading[key] ?? []).indices {
                 state.loading[key]?[index].isOutdated = true
@@ -396,7 +396,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
     }
 
     /// Returns the value if it isn't due for a refresh. No decision may rest on it: see `Basis`.
-    @inlinable package func fresh(_ key: Key, at now: Instant) -> Value? {
+    @inlinable public func fresh(_ key: Key, at now: Instant) -> Value? {
         self.state.withLock { state in
             guard let cached = state.cached[key], self.isValid(cached, at: now),
                 now - cached.attemptedAt < self.refreshAge
@@ -484,7 +484,7 @@ package final class TTLCache<Key: Hashable & Sendable, Value: Sendable>: Sendabl
 }
 
 /// Limits that apply while metadata is unavailable.
-package enum MetadataOutage {
+public enum MetadataOutage {
     /// How long a request waits before it falls back on a stale value.
-    package static let timeout: Duration = .milliseconds(500)
+    public static let timeout: Duration = .milliseconds(500)
 }
