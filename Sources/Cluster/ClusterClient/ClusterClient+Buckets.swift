@@ -95,18 +95,20 @@ extension ClusterClient {
     package func query<Q: Query>(all queries: [Q], deadline: Instant) async
         -> [Result<QueryResult<Q.Answer>, ClusterError>]
     {
-        let batches = self.split(Array(queries.enumerated())) {
-            $0.element.slot ?? Slot(rawValue: 0)
-        }
+        // Batches of positions, since generic code is slow to copy and sort tuples with queries.
+        let batches = self.split(Array(queries.indices)) { queries[$0].slot ?? Slot(rawValue: 0) }
         do {
-            let results = try await PageCollection.read(by: deadline) {
-                await batches.concurrentMap(limit: Self.maxGroupsAtOnce) { group, batch in
-                    let queries = batch.map(\.element)
-                    let results = await self.query(queries, in: group, deadline: deadline)
-                    return Array(zip(batch.map(\.offset), results))
+            return try await PageCollection.read(by: deadline) {
+                guard batches.count > 1 else {
+                    return await self.query(queries, in: batches.first?.0, deadline: deadline)
                 }
+                let lists = await batches.concurrentMap(limit: Self.maxGroupsAtOnce) { batch in
+                    await self.query(batch.1.map { queries[$0] }, in: batch.0, deadline: deadline)
+                }
+                let results = lists.flatMap { $0 }
+                let places = batches.flatMap { $0.1 }
+                return places.indices.sorted { places[$0] < places[$1] }.map { results[$0] }
             }
-            return results.joined().sorted { $0.0 < $1.0 }.map { $0.1 }
         } catch { return queries.map { _ in .failure(.overloaded(.requestMemory)) } }
     }
 

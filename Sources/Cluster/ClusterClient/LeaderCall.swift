@@ -34,7 +34,7 @@ extension LeaderCall {
 
     /// Whether another node would accept the call. It may have a client's values, and only decoders
     /// check limits, so this encodes and decodes it.
-    var isWithinLimits: Bool {
+    var isDecodable: Bool {
         let bytes = self.encoded
         return bytes.count <= Self.maxLocalBytes && (try? Self(decoding: bytes)) != nil
     }

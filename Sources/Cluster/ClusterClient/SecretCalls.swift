@@ -17,7 +17,7 @@ import Wire
     package func answer(
         from replicas: any LocalReplicas, by deadline: Instant
     ) async throws(CallError) -> LeaderResponse<Answer>? {
-        self.isWithinLimits ? try await replicas.answer(self, by: deadline) : nil
+        self.isDecodable ? try await replicas.answer(self, by: deadline) : nil
     }
 }
 

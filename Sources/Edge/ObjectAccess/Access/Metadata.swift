@@ -77,7 +77,7 @@ package struct Metadata: Sendable {
         let result = try await self.cluster.query(query, deadline: deadline)
         // A drive answers alike for a missing item and a hidden one. Remember the query, so that
         // `DenialLog` can find out after the response which it was.
-        var isRefused = result.found == nil
+        var isRefused = if case .found = result { false } else { true }
         if Q.self == UploadPreflightQuery.self {
             isRefused = isRefused || (result.found as? UploadPreflight)?.refusal != nil
         }
