@@ -180,11 +180,11 @@ package struct FilesAPI: EdgeAPI {
 
     /// Returns the routes of a request's path with their captures, or `nil` if it is malformed.
     static func routes(at head: RequestHead) -> [(FilesRoute, [String])]? {
-        let (routes, prefix) =
+        let (table, prefix) =
             if head.path.starts(with: Self.pathPrefix) {
-                (FilesRoute.all, Self.pathPrefix.count)
+                (RouteTable.files, Self.pathPrefix.count)
             } else {
-                (FilesRoute.presigned, FilesRoute.presignedPrefixBytes(of: head.path))
+                (RouteTable.presigned, FilesRoute.presignedPrefixBytes(of: head.path))
             }
         var path: [String] = []
         for segment in head.path.dropFirst(prefix)
@@ -193,12 +193,7 @@ package struct FilesAPI: EdgeAPI {
             guard let text = PercentCoding.decodeText(segment) else { return nil }
             path.append(text)
         }
-        let known = routes.compactMap { route in
-            route.captures(of: path).map { (route, $0) }
-        }
-        // Literal segments win over captures.
-        let fewest = known.map(\.1.count).min()
-        return known.filter { $0.1.count == fewest }
+        return table.routes(at: path)
     }
 
     private static func route(

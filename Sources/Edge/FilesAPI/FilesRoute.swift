@@ -130,24 +130,4 @@ package struct FilesRoute: Sendable {
         route.version = version
         return route
     }
-
-    /// Returns the segments that match `{}` and `{*}`, or `nil` if the path doesn't match.
-    func captures(of path: [String]) -> [String]? {
-        var captures: [String] = []
-        for (place, word) in self.pattern.enumerated() {
-            if word == "{*}" {
-                // Generated clients send a path as one parameter, with `%2F` for its slashes. No
-                // name contains a slash, so this isn't ambiguous.
-                let names = path.dropFirst(place).flatMap { $0.splitBytes(separator: "/") }
-                return captures + names.map { String($0) }
-            }
-            guard place < path.count else { return nil }
-            if word == "{}" {
-                captures.append(path[place])
-            } else if !word.utf8.elementsEqual(path[place].utf8) {
-                return nil
-            }
-        }
-        return path.count == self.pattern.count ? captures : nil
-    }
 }

@@ -25,10 +25,9 @@ enum NotificationOperations {
         let since = request.parameter("since")
         if since != nil, seconds > 0 { try await request.gateway.admitListener(request.exchange) }
         let view = try await ChangeView(request, followsAccount: false)
-        if view.state == since, try await request.hold(for: view.topics, seconds: seconds) {
-            return nil
-        }
-        return FolderChangesDocument(state: view.state, folders: view.folders)
+        let state = view.state
+        if state == since, try await request.hold(for: view.topics, seconds: seconds) { return nil }
+        return FolderChangesDocument(state: state, folders: view.folders)
     }
 
     private static func stream(_ request: FilesRequest, followsAccount: Bool) async throws {
@@ -90,7 +89,8 @@ private final class ChangeView {
         self.only = named ?? scope?.item
         self.isNamed = named != nil
         self.followsAccount = followsAccount && scope == nil
-        _ = try await self.update(after: .all, request)
+        self.teams = try request.subject.teams
+        self.places = try await Self.read(self.readAccount(request), request)
         if self.hasLostFolder { throw DriveRefusal.noSuchItem }
     }
 
@@ -120,7 +120,7 @@ private final class ChangeView {
     func update(
         after changes: DriveWatch.Changes, _ request: FilesRequest
     ) async throws -> [JSONValue] {
-        let (known, account, user) = (self.places, self.account, try request.userDrives)
+        let (known, account) = (self.places, self.account)
         let teams = try request.subject.teams
         // With other teams, the user's role may differ anywhere.
         let changes = teams == self.teams ? changes : .all
@@ -133,9 +133,7 @@ private final class ChangeView {
         let before = Dictionary(known.map { ($0.item, $0) }) { first, _ in first }
         let stale = items.filter { before[$0].map { changes.mayAffect($0.found.topics) } ?? true }
         var current = before
-        for (item, found) in zip(stale, try await user.watched(stale)) {
-            current[item] = Place(item: item, found: found)
-        }
+        for place in try await Self.read(stale, request) { current[place.item] = place }
         self.places = items.compactMap { current[$0] }
 
         let updated = self.places.filter { $0.found.state != before[$0.item]?.found.state }
@@ -147,6 +145,10 @@ private final class ChangeView {
             messages.append(["id": "account"])
         }
         return messages
+    }
+
+    private static func read(_ items: [DriveItem], _ request: FilesRequest) async throws -> [Place] {
+        try await zip(items, request.userDrives.watched(items)).map { Place(item: $0, found: $1) }
     }
 
     /// Reads the user's account, and returns the items to follow.
