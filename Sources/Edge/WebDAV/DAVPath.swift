@@ -16,8 +16,8 @@ package struct DAVPath: Equatable {
     }
 
     package let place: Place
-    /// The percent-encoded URL path up to the drive or mount, without a trailing slash.
-    package let base: String
+    /// The decoded segments of `base`.
+    private let prefix: ArraySlice<String>
     /// Whether the path is in the user's tree.
     package private(set) var isInTree = false
     /// The mount that contains the path, if any.
@@ -52,32 +52,32 @@ package struct DAVPath: Equatable {
     ///   file name, and 403 if it is too deep.
     package init(segments words: [String], for user: UserName) throws {
         if words.starts(with: Self.ownPrefix) {
-            try self.init(user.drive, Self.ownPrefix, words.dropFirst(2))
+            try self.init(user.drive, words.prefix(2), words.dropFirst(2))
             (self.isInTree, self.treeName) = (true, self.names.first)
         } else if words.starts(with: Self.filesPrefix) {
             guard words.count > 3, words[3] == user.text else { throw DAVProblem.otherUser }
-            try self.init(user.drive, Array(words.prefix(4)), words.dropFirst(4))
+            try self.init(user.drive, words.prefix(4), words.dropFirst(4))
             (self.isInTree, self.treeName) = (true, self.names.first)
         } else if words.first == "dav" {
             guard words.count > 1 else {
-                self.init(.drives, base: Self.drivesPrefix)
+                self.init(.drives, below: words[...])
                 return
             }
             guard let start = DriveItem.start(ofPath: words[1]) else { throw DAVProblem.notFound }
             try self.init(
-                start.drive, Array(words.prefix(2)), words.dropFirst(2), from: start.number)
+                start.drive, words.prefix(2), words.dropFirst(2), from: start.number)
         } else {
             throw DAVProblem.unknownEndpoint
         }
     }
 
-    private init(_ place: Place, base: String) {
+    private init(_ place: Place, below prefix: ArraySlice<String>) {
         self.place = place
-        self.base = base
+        self.prefix = prefix
     }
 
     private init(
-        _ drive: BucketName, _ prefix: [String], _ words: ArraySlice<String>,
+        _ drive: BucketName, _ prefix: ArraySlice<String>, _ words: ArraySlice<String>,
         from start: ItemNumber = .root
     ) throws {
         guard words.count <= CatalogLimits.itemDepth else { throw DAVProblem(.tooDeep) }
@@ -90,13 +90,16 @@ package struct DAVPath: Equatable {
             }
             names.append(name)
         }
-        self.init(.item(drive, ItemPath(from: start, names)), base: Self.escaped(prefix))
+        self.init(.item(drive, ItemPath(from: start, names)), below: prefix)
     }
 
     /// Returns the percent-encoded path of the root of a user's tree.
     package static func treePrefix(of user: UserName) -> String {
         self.escaped(self.filesPrefix + [user.text])
     }
+
+    /// The percent-encoded URL path up to the drive or mount, without a trailing slash.
+    package var base: String { Self.escaped(self.prefix) }
 
     /// The names below the drive or mount.
     var names: [ItemName] {
@@ -115,8 +118,7 @@ package struct DAVPath: Equatable {
             let mount = mounts.first(where: { $0.name.key == first.key })
         else { return self }
         let rest = ItemPath(from: mount.item.number, Array(self.names.dropFirst()))
-        var path = DAVPath(
-            .item(mount.item.drive, rest), base: self.base + "/" + Self.escaped(first.description))
+        var path = DAVPath(.item(mount.item.drive, rest), below: self.prefix + [first.description])
         path.isInTree = true
         path.mount = mount
         path.treeName = first
@@ -124,7 +126,13 @@ package struct DAVPath: Equatable {
     }
 
     package static func escaped(_ words: some Sequence<String>) -> String {
-        words.map { "/" + Self.escaped($0) }.joined()
+        var bytes: [UInt8] = []
+        for word in words {
+            if bytes.isEmpty { bytes.reserveCapacity(64) }
+            bytes.append(UInt8(ascii: "/"))
+            bytes += PercentCoding.encode(word.utf8)
+        }
+        return String(repairing: bytes)
     }
 
     package static func escaped(_ word: some StringProtocol) -> String {
