@@ -70,6 +70,13 @@ package final class ReadAudit: Sendable {
         "\(client) \(Self.relayMark) \(node)"
     }
 
+    /// Returns `via NODE` for an address that `address(_:via:)` has made.
+    private static func relay(in address: String) -> String? {
+        guard address.containsByte(" ") else { return nil }
+        let words = address.splitBytes(separator: " ")
+        return words.count == 3 ? "\(Self.relayMark) \(words[2])" : nil
+    }
+
     /// Counts a read for the next flush.
     package func note(
         _ item: Item, in drive: BucketName, by subject: Subject, on loop: any EventLoop
@@ -100,19 +107,21 @@ package final class ReadAudit: Sendable {
         on loop: any EventLoop, count: UInt32 = 1, for tenant: Tenant = TenantContext.current.tenant
     ) {
         guard let origin = subject.origin else { return }
-        // An address of three words is `CLIENT via NODE`, from `address(_:via:)`.
-        let words = origin.address.splitBytes(separator: " ")
-        let relay = words.count == 3 ? "\(Self.relayMark) \(words[2])" : nil
         var key = Key(
             drive: drive, user: subject.user, item: item, address: origin.address,
             label: origin.label)
         let now = self.objects.environment.wallClock
         var mustScheduleFirstReads = false
         let mustSchedule = self.state.withLock { state in
-            if let relay, state.relayed.held >= Self.maxRelayedAddresses, state.reads[key] == nil {
+            var index = state.reads.index(forKey: key)
+            let relay = index == nil ? Self.relay(in: key.address) : nil
+            if let relay, state.relayed.held >= Self.maxRelayedAddresses {
                 key.address = relay
+                index = state.reads.index(forKey: key)
             }
-            if state.reads[key] == nil {
+            if let index {
+                state.reads.values[index].add(count, at: now)
+            } else {
                 guard relay == nil ? state.direct.admit(tenant) : state.relayed.admit(tenant) else {
                     self.dropped.add()
                     return false
@@ -123,9 +132,9 @@ package final class ReadAudit: Sendable {
                     mustScheduleFirstReads = state.firstReads.isEmpty
                     state.firstReads.append(key)
                 }
+                let ordinal = state.reads.count
+                state.reads[key] = Reads(ordinal: ordinal, name: name, first: now, count: count)
             }
-            let first = Reads(ordinal: state.reads.count, name: name, first: now)
-            state.reads[key, default: first].add(count, at: now)
             defer { state.isFlushScheduled = true }
             return !state.isFlushScheduled
         }
