@@ -168,7 +168,7 @@ final class EdgeRouter: HTTPResponder {
             let (span, count) = (self.environment.now - began, UInt64(body.count))
             self.metrics.record(.get, .ok, in: span, receivedBytes: 0, sentBytes: count)
             self.traffic.add(downloaded: count, for: hit.tenant, on: transport.loop)
-            self.accessLog.record(hot: request, id: id, sentBytes: count, in: span)
+            self.accessLog.record(hot: request, id: id, user: hit.user, sentBytes: count, in: span)
         }
         return hit
     }

@@ -44,11 +44,11 @@ package struct AccessLog: Sendable {
 
     /// Records a request that `HotPath` has completed.
     package func record(
-        hot request: HTTPRequest, id: RequestID, sentBytes: UInt64, in span: Duration,
-        cache: String? = nil
+        hot request: HTTPRequest, id: RequestID, user: String? = nil, sentBytes: UInt64,
+        in span: Duration, cache: String? = nil
     ) {
         guard self.logger.isEnabled(self.level) else { return }
-        var fields = Self.fields(request, id: id, user: nil, prefix: "", .ok, (0, sentBytes), span)
+        var fields = Self.fields(request, id: id, user: user, prefix: "", .ok, (0, sentBytes), span)
         if let cache { fields.append(("cache", cache)) }
         self.logger.write(self.level, "request", fields)
     }

@@ -22,8 +22,8 @@ from file_workloads import LISTED_BYTES, checked  # noqa: E402
 BOUNDS = {
     "upload 9 KB, 16 at a time": {"mallocs": 950, "sleeps": 15},
     "upload 9 KB, alone": {"sleeps": 36},
-    "repeated download of 9 KB, 16 at a time": {"mallocs": 300, "sleeps": 0.5},
     "a file in a listing of 600, 16 at a time": {"mallocs": 14, "sleeps": 130 / 600},
+    "repeated download of 9 KB, 16 at a time": {"mallocs": 100, "sleeps": 0.5},
 }
 USERS, SMALL_BYTES, LISTED_FILES = 32, 9_000, 600
 # Timers, compactions and the filling of caches only add to a count, so the lowest of these rounds is taken.

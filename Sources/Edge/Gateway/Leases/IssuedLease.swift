@@ -50,6 +50,8 @@ final class IssuedLease: Sendable {
     let access: Authorization
     /// Who is charged for its use.
     let tenant = TenantContext.current.tenant
+    /// See `APIExchange.user`.
+    let user: String?
     let audit: ReadAudit.Recorder?
     /// The hash by which rate limits know the session, if the lease has a `SessionKey`.
     let session: UInt64?
@@ -71,7 +73,7 @@ final class IssuedLease: Sendable {
         // The request's own authorization would retain its connection.
         self.access = Authorization(on: exchange.loop)
         self.access.adoptChecks(of: exchange.authorization)
-        self.audit = audit
+        (self.user, self.audit) = (exchange.user, audit)
         self.session = exchange.requestClass.sessionKey.flatMap { _ in exchange.sessionHash }
         self.options = options
         self.transfers = Mutex(Transfers(lastActive: self.issued))

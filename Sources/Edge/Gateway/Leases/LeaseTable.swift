@@ -67,6 +67,8 @@ package final class LeaseTable: Sendable {
 
         /// See `IssuedLease.session`.
         package var session: UInt64? { self.lease.session }
+        /// See `APIExchange.user`.
+        package var user: String? { self.lease.user }
         package var response: ReadyResponse { self.lease.response }
         package var content: ReadableContent { self.lease.content }
     }
@@ -169,6 +171,7 @@ package final class LeaseTable: Sendable {
     /// Serves a hit under its lease's checks. It throws what `ReadyResponse.serve` throws.
     package func serve(_ hit: Hit, to exchange: APIExchange) async throws {
         let lease = hit.lease
+        exchange.user = lease.user
         TenantContext.current.identify(as: hit.tenant)
         // No API has run, so the request has no checks of its own. Without the lease's, a long
         // download would continue after its access was revoked.

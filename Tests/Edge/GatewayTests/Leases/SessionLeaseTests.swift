@@ -91,6 +91,25 @@ import Testing
         }
     }
 
+    @Test func `the access log names the user of each hit`() throws {
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = 1
+        settings.buckets += [BucketName("ben")].compactMap { $0 }
+        settings.edge.logsAccess = true
+        try Testbed(settings).run { testbed in
+            let ben = try await APIClient(testbed, "ben")
+            try await ben.create("ben/a", "text")
+            try await Self.heat("/dav/ben/a", for: ben)
+            try await ben.get("/dav/ben/a")
+            // A range takes the lease, but not the hot path.
+            try await ben.expect(206, "GET /dav/ben/a", headers: ["Range": "bytes=0-0"])
+            try await ben.wait(.milliseconds(100))
+            let lines = testbed.simulator.trace.lines.filter { $0.contains("path=/dav/ben/a ") }
+            expectTrue(lines.count >= 4)
+            expectEqual(lines.filter { !$0.contains("user=ben ") }, [])
+        }
+    }
+
     @Test func `each hit is audited, and counts against the rate limit`() throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 1
