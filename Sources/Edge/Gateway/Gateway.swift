@@ -75,15 +75,7 @@ package final class Gateway: Sendable {
                 throw refusal.denial ?? .failed(refusal.message)
             }
         }
-        if let signedIn = identity.signedIn {
-            exchange.authorization.setRecentSignIn { [users = self.users] in
-                let session = signedIn.session
-                guard session.mayManageAccount else { throw Refusal.appCannotPurge }
-                guard try await users.isRecentlyAuthenticated(session) else {
-                    throw Refusal.reauthenticationRequired
-                }
-            }
-        }
+        if let check = identity.recentSignIn { exchange.authorization.setRecentSignIn(check) }
         return self.anonymous(exchange).map { identity.holder }
     }
 

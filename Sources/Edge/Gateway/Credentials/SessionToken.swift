@@ -38,21 +38,27 @@ struct SessionToken: Credential {
             // The user may finish the setup at another edge, and must then be let in at once.
             self.users.forget(self.token)
             guard self.allowsSetup else { throw Refusal.twoFactorRequired }
-            return Identity(
-                SessionUser(found.session, of: found.user, hasTwoFactor: false, needsTwoFactor: true))
+            let limited = SessionUser(
+                found.session, of: found.user, hasTwoFactor: false, needsTwoFactor: true)
+            return Identity(limited, self.users)
         }
-        return Identity(found)
+        return Identity(found, self.users)
     }
 }
 
 extension Identity<SessionUser> {
-    init(_ found: SessionUser) {
+    init(_ found: SessionUser, _ users: UserAuthenticator) {
         self.init(
             found, sender: .user(found.user.name.text),
             limits: .init(
                 expires: found.session.expires,
                 signIn: DriveJob.SignIn(session: found.session.token, epoch: found.session.epoch)),
-            signedIn: found)
+            recentSignIn: {
+                guard found.session.mayManageAccount else { throw Refusal.appCannotPurge }
+                guard try await users.isRecentlyAuthenticated(found.session) else {
+                    throw Refusal.reauthenticationRequired
+                }
+            })
     }
 }
 

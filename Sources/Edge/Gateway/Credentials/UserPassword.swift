@@ -22,13 +22,13 @@ struct UserPassword: Credential {
         guard let earlier = earlier?.holder,
             earlier.session.expires - self.users.environment.wallClock
                 > PasswordSessions.expiryMargin
-        else { return Identity(try await self.open(lookups, since: earlier?.holder)) }
+        else { return Identity(try await self.open(lookups, since: earlier?.holder), self.users) }
         let current = try await self.users.session(
             earlier.session.token, in: earlier.session.user.slot, lookups, since: earlier)
         guard !current.hasTwoFactor, current.user.mayHavePassword else {
             throw Denial.signIn(.passwordNotEnough)
         }
-        return Identity(current)
+        return Identity(current, self.users)
     }
 
     private func open(_ lookups: Lookups, since earlier: SessionUser?) async throws -> SessionUser

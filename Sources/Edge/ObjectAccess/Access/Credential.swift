@@ -41,6 +41,6 @@ package enum Sender: Sendable {
     package let sender: Sender
     /// When the credential expires, and who may use it. Its leases inherit both.
     package let limits: Authorization.Limits
-    /// The session, if the credential is one itself. A URL that a session has signed is none.
-    package var signedIn: SessionUser?
+    /// See `Authorization.setRecentSignIn`. A session has it, but not a URL that one has signed.
+    package var recentSignIn: (@Sendable () async throws -> Void)?
 }
