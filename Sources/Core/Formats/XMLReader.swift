@@ -8,14 +8,15 @@ import Primitives
 struct XMLReader {
     static let xmlSpace = "http://www.w3.org/XML/1998/namespace"
     private static let xmlnsSpace = "http://www.w3.org/2000/xmlns/"
+    private static let initialSpaces = [ArraySlice("xml".utf8): Self.xmlSpace]
 
     /// An element whose end tag has not been reached.
     private struct Open {
         var element: XMLElement
         /// The qualified name, including any prefix.
-        let tag: String
+        let tag: ArraySlice<UInt8>
         /// The namespaces in scope, by prefix. The default namespace has the empty prefix.
-        let spaces: [[UInt8]: String]
+        let spaces: [ArraySlice<UInt8>: String]
     }
 
     private let bytes: [UInt8]
@@ -28,7 +29,7 @@ struct XMLReader {
     private enum Token {
         case text(String)
         case opened(Open, isEmpty: Bool)
-        case closed(String)
+        case closed(ArraySlice<UInt8>)
         case ignored
     }
 
@@ -36,7 +37,7 @@ struct XMLReader {
 
     mutating func readDocument(elementLimit: Int) throws(XMLElement.Failure) -> XMLElement {
         // If the whole input is valid UTF-8, so is every range between ASCII delimiters.
-        guard String(validating: self.bytes, as: UTF8.self) != nil else { throw self.malformed }
+        guard String(validatingBytes: self.bytes[...]) != nil else { throw self.malformed }
         var elementCount = 0
         while self.position < self.bytes.count {
             switch try self.readToken() {
@@ -65,8 +66,9 @@ struct XMLReader {
     }
 
     /// Closes the innermost element, and returns it if it is the root.
-    private mutating func close(_ tag: String) throws(XMLElement.Failure) -> XMLElement? {
-        guard let closed = self.open.popLast(), closed.tag.hasSameBytes(as: tag) else {
+    private mutating func close(_ tag: ArraySlice<UInt8>) throws(XMLElement.Failure) -> XMLElement?
+    {
+        guard let closed = self.open.popLast(), closed.tag == tag else {
             throw self.malformed
         }
         // References, sections, comments and children can each divide a run of marks.
@@ -124,8 +126,8 @@ struct XMLReader {
     /// Reads the rest of a start tag.
     private mutating func readStart() throws(XMLElement.Failure) -> Token {
         let tag = try self.readName()
-        var spaces = self.open.last?.spaces ?? [Array("xml".utf8): Self.xmlSpace]
-        var attributes: [(name: String, value: String)] = []
+        var spaces = self.open.last?.spaces ?? Self.initialSpaces
+        var attributes: [(name: ArraySlice<UInt8>, value: String)] = []
         var isEmpty = false
         var count = 0
         while true {
@@ -135,8 +137,8 @@ struct XMLReader {
             let name = try self.readName()
             let value = try self.readValue()
             try self.check(value)
-            let isDefault = name.hasSameBytes(as: "xmlns")
-            let isDeclaration = isDefault || name.hasBytePrefix("xmlns:")
+            let isDefault = name.elementsEqual("xmlns".utf8)
+            let isDeclaration = isDefault || name.starts(with: "xmlns:".utf8)
             guard !isDeclaration || value.utf8.count <= XMLElement.maxNameBytes else {
                 throw .nameTooLong(limit: XMLElement.maxNameBytes)
             }
@@ -152,7 +154,7 @@ struct XMLReader {
             } else if isDeclaration {
                 // A prefix can't be undeclared (Namespaces in XML 1.0 §5).
                 guard !value.isEmpty else { throw self.malformed }
-                spaces[Array(name.utf8.dropFirst(6))] = value
+                spaces[name.dropFirst(6)] = value
             } else {
                 attributes.append((name, value))
             }
@@ -185,13 +187,18 @@ struct XMLReader {
     }
 
     private func name(
-        _ text: String, in spaces: [[UInt8]: String], isAttribute: Bool
+        _ bytes: ArraySlice<UInt8>, in spaces: [ArraySlice<UInt8>: String], isAttribute: Bool
     ) throws(XMLElement.Failure) -> XMLName {
-        let parts = text.splitBytes(separator: ":", omittingEmptySubsequences: false)
-        guard parts.count <= 2, parts.allSatisfy(Self.isName) else { throw self.malformed }
-        guard parts.count == 2 else { return XMLName(isAttribute ? "" : spaces[[]] ?? "", text) }
-        guard let space = spaces[Array(parts[0].utf8)] else { throw self.malformed }
-        return XMLName(space, String(parts[1]))
+        // No name has a colon, so a second one makes the local name invalid.
+        let colon = bytes.firstIndex(of: UInt8(ascii: ":"))
+        let local = String(
+            decoding: bytes[(colon.map { $0 + 1 } ?? bytes.startIndex)...], as: UTF8.self)
+        guard Self.isName(local) else { throw self.malformed }
+        guard let colon else { return XMLName(isAttribute ? "" : spaces[[]] ?? "", local) }
+        let prefix = bytes[..<colon]
+        guard Self.isName(String(decoding: prefix, as: UTF8.self)), let space = spaces[prefix]
+        else { throw self.malformed }
+        return XMLName(space, local)
     }
 
     /// The characters that may begin a name, and those that may only follow (XML 1.0 §2.3).
@@ -204,7 +211,7 @@ struct XMLReader {
         0x2d...0x2e, 0x30...0x39, 0xb7...0xb7, 0x300...0x36f, 0x203f...0x2040,
     ]
 
-    private static func isName(_ name: Substring) -> Bool {
+    private static func isName(_ name: String) -> Bool {
         !name.isEmpty
             && name.unicodeScalars.enumerated().allSatisfy { index, scalar in
                 Self.nameStarts.contains { $0 ~= scalar.value }
@@ -213,14 +220,14 @@ struct XMLReader {
     }
 
     /// Reads a qualified name.
-    private mutating func readName() throws(XMLElement.Failure) -> String {
+    private mutating func readName() throws(XMLElement.Failure) -> ArraySlice<UInt8> {
         let start = self.position
         while let byte = self.next, Self.isNameByte(byte) { self.position += 1 }
         guard self.position - start <= XMLElement.maxNameBytes else {
             throw .nameTooLong(limit: XMLElement.maxNameBytes)
         }
         guard self.position > start else { throw self.malformed }
-        return String(decoding: self.bytes[start..<self.position], as: UTF8.self)
+        return self.bytes[start..<self.position]
     }
 
     // MARK: References
@@ -272,22 +279,24 @@ struct XMLReader {
     }
 
     @discardableResult
-    private mutating func take(_ mark: String) -> Bool {
-        guard self.bytes[self.position...].starts(with: mark.utf8) else { return false }
-        self.position += mark.utf8.count
+    private mutating func take(_ mark: StaticString) -> Bool {
+        let count = mark.utf8CodeUnitCount
+        guard count <= self.bytes.count - self.position else { return false }
+        for offset in 0..<count where self.bytes[self.position + offset] != mark.utf8Start[offset] {
+            return false
+        }
+        self.position += count
         return true
     }
 
     /// Returns the bytes before `mark`, and continues after it.
     private mutating func readThrough(
-        _ mark: String
+        _ mark: StaticString
     ) throws(XMLElement.Failure) -> ArraySlice<UInt8> {
         let start = self.position
         while self.position < self.bytes.count {
             let end = self.position
-            if self.bytes[end] == mark.utf8.first, self.take(mark) {
-                return self.bytes[start..<end]
-            }
+            if self.take(mark) { return self.bytes[start..<end] }
             self.position += 1
         }
         throw self.malformed
