@@ -147,7 +147,8 @@ private final class ChangeView {
         return messages
     }
 
-    private static func read(_ items: [DriveItem], _ request: FilesRequest) async throws -> [Place] {
+    private static func read(_ items: [DriveItem], _ request: FilesRequest) async throws -> [Place]
+    {
         try await zip(items, request.userDrives.watched(items)).map { Place(item: $0, found: $1) }
     }
 

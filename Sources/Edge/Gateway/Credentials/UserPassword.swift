@@ -31,8 +31,7 @@ struct UserPassword: Credential {
         return Identity(current, self.users)
     }
 
-    private func open(_ lookups: Lookups, since earlier: SessionUser?) async throws -> SessionUser
-    {
+    private func open(_ lookups: Lookups, since earlier: SessionUser?) async throws -> SessionUser {
         let (name, sessions) = (self.signIn.name, self.users.byPassword)
         let login = EmailAddress(name)?.text ?? UserName(typed: name)?.text ?? ""
         let source = PasswordSessions.Source(

@@ -17,7 +17,7 @@ package final class UserAuthenticator: Sendable {
     let cluster: ClusterClient
     private let passwords: PasswordHashing
     /// Sessions by their tokens' hashes. A revoked one may still work for the cache's lifetime.
-    private let known = TTLCache<SIMD4<UInt64>, Result<SessionUser, Denial>>(
+    private let known = TTLCache<TokenWords, Result<SessionUser, Denial>>(
         lifetime: UserAuthenticator.cacheLifetime, maxEntries: 100_000, maxNegativeEntries: 1_000,
         sizeBytes: { if case .success(let found) = $0 { found.sizeBytes } else { 0 } },
         owner: { if case .success(let found) = $0 { found.user.name.text } else { nil } })
@@ -130,7 +130,9 @@ package final class UserAuthenticator: Sendable {
     package static func token(of exchange: APIExchange) -> String? {
         let headers = exchange.head.headers
         if let token = headers.credentials(scheme: "bearer") { return String(repairing: token) }
-        if headers.contains("authorization") { return Self.credentials(of: exchange.head)?.password }
+        if headers.contains("authorization") {
+            return Self.credentials(of: exchange.head)?.password
+        }
         return headers.text("cookie").flatMap { SessionCookie(for: exchange).token(in: $0) }
     }
 
@@ -314,10 +316,14 @@ package final class UserAuthenticator: Sendable {
     }
 }
 
+/// A `TokenHash` as a dictionary's key. It has no reference count, and is hashed in four steps.
+private struct TokenWords: Hashable, BitwiseCopyable {
+    let first, second, third, fourth: UInt64
+}
+
 extension TokenHash {
-    /// The hash as a dictionary's key, which needs no reference count, and is hashed in four steps.
-    fileprivate var words: SIMD4<UInt64> {
-        self.sha256.withUnsafeBytes { $0.loadUnaligned(as: SIMD4<UInt64>.self) }
+    fileprivate var words: TokenWords {
+        self.sha256.withUnsafeBytes { $0.loadUnaligned(as: TokenWords.self) }
     }
 }
 

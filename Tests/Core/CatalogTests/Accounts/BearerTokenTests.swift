@@ -9,6 +9,8 @@ import Testing
         #expect(BearerToken(token.text) == token)
     }
 
-    @Test(arguments: ["", "hf_0000_", "hx_0000_a", "hf_000_ab", "hf_00g0_a", "hf-0000_a", "é_0000_a"])
+    @Test(arguments: [
+        "", "hf_0000_", "hx_0000_a", "hf_000_ab", "hf_00g0_a", "hf-0000_a", "é_0000_a",
+    ])
     func `other text is no token`(text: String) { #expect(BearerToken(text) == nil) }
 }

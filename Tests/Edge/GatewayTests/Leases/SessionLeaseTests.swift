@@ -4,6 +4,7 @@ import Formats
 import HTTPSyntax
 import Primitives
 import SimulatedAPI
+import SimulatedRuntime
 import Simulation
 import TestSupport
 import Testing
