@@ -87,12 +87,6 @@ ssize_t holdfast_read_nowait(int descriptor, void *bytes, size_t count, off_t of
     return result >= 0 ? result : is_unsupported() ? -EOPNOTSUPP : -errno;
 }
 
-int holdfast_start_writeback(int descriptor, off_t offset, off_t length) {
-    int result = sync_file_range(descriptor, offset, length, SYNC_FILE_RANGE_WRITE);
-    // The sync that follows then does all the work.
-    return result == 0 || is_unsupported() ? 0 : -errno;
-}
-
 int holdfast_file_status(const char *path, bool follow, holdfast_status *status) {
     struct stat found;
     if ((follow ? stat(path, &found) : lstat(path, &found)) != 0) return -errno;

@@ -105,7 +105,6 @@ final class SegmentFiles: Sendable {
         }
         try file.preallocateIfSupported(0..<bytes)
         try file.writeBlocks(UnsafeRawBufferPointer(block.bytes), at: 0)
-        try file.startWriteback(0..<bytes)
         try file.truncate(to: bytes)
         try file.sync()
     }

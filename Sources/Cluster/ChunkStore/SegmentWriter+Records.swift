@@ -101,7 +101,6 @@ extension File {
             for bytes in piece.body.pieces { joined += bytes }
         }
         try self.write(joined, at: start)
-        try self.startWriteback(range)
     }
 }
 

@@ -101,8 +101,6 @@ public protocol File: AnyObject, Sendable {
     /// Makes the contents and size durable (fdatasync). After an error the contents on disk are
     /// unknown, so never retry.
     func sync() throws(FileError)
-    /// Starts writeback of a range without waiting for it.
-    func startWriteback(_ range: Range<UInt64>) throws(FileError)
     func truncate(to sizeBytes: UInt64) throws(FileError)
     /// Reserves disk space for a range without changing the file's size.
     ///

@@ -203,10 +203,6 @@ final class PosixFile: File {
         if fdatasync(self.number) != 0 { throw self.failure("fdatasync") }
     }
 
-    func startWriteback(_ range: Range<UInt64>) throws(FileError) {
-        try self.onRange(range, "sync_file_range", holdfast_start_writeback)
-    }
-
     func preallocate(_ range: Range<UInt64>) throws(FileError) {
         try self.onRange(range, "fallocate", holdfast_preallocate)
     }

@@ -18,7 +18,6 @@ import Testing
             try file.write([1, 2, 3], at: 0)
             try file.write([9], at: 5)
             try file.sync()
-            try file.startWriteback(0..<6)
             #expect(try file.sizeBytes() == 6)
             #expect(try file.read(100, at: 0) == [1, 2, 3, 0, 0, 9])
             #expect(try file.read(100, at: 6) == [])

@@ -102,7 +102,6 @@ bool holdfast_nowait_may_start_io(void);
 /// Whether the page cache is known to lack some of a range. Always false before Linux 6.5.
 bool holdfast_lacks_pages(int descriptor, uint64_t offset, uint64_t length);
 ssize_t holdfast_read_nowait(int descriptor, void *_Nullable bytes, size_t count, off_t offset);
-int holdfast_start_writeback(int descriptor, off_t offset, off_t length);
 
 typedef struct {
     bool is_directory;

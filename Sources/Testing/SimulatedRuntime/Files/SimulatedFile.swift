@@ -143,10 +143,6 @@ package final class SimulatedFile: File, @unchecked Sendable {
         }
     }
 
-    package func startWriteback(_ range: Range<UInt64>) throws(FileError) {
-        try self.begin(.metadata, "sync_file_range")
-    }
-
     package func truncate(to sizeBytes: UInt64) throws(FileError) {
         try self.begin(.extentChange, "ftruncate", changes: true)
         self.fileSystem.changed(self.file)

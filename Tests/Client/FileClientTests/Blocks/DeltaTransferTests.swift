@@ -320,7 +320,6 @@ private final class FailingFile: File {
     func sizeBytes() throws(FileError) -> UInt64 { try self.file.sizeBytes() }
     func write(_ buffers: [UnsafeRawBufferPointer], at offset: UInt64) {}
     func sync() {}
-    func startWriteback(_ range: Range<UInt64>) {}
     func truncate(to sizeBytes: UInt64) {}
     func preallocate(_ range: Range<UInt64>) {}
     func punchHole(_ range: Range<UInt64>) {}
