@@ -168,7 +168,7 @@ public final class FairBudget: Sendable {
         let verdicts = self.state.withLock { state in
             change(&state)
             var verdicts: [Verdict?] = []
-            while let demand = state.queue.popFirst() {
+            while !state.waiting.isEmpty, let demand = state.queue.popFirst() {
                 state.held[demand.permit] = (demand.tenant, demand.size)
                 verdicts.append(state.waiting.removeValue(forKey: demand.permit)?.verdict)
             }

@@ -53,29 +53,44 @@ public struct FairQueue: Sendable {
                 if let permit = change.removed { self.demands.removeOne { $0.permit == permit } }
                 return
             }
-            var flow = self.divisions.removeValue(forKey: name) ?? Flow()
-            // Time without demand earns no credit.
-            if flow.waitingCount == 0 { flow.start = max(flow.start, self.clock) }
+            let (due, wasWaiting, isWaiting) = self.divisions[name, default: Flow()]
+                .applyAsDivision(change, along: path.dropFirst(), at: self.clock)
             if change.isGrant {
                 // The clock must advance even if every demand comes from a new tenant, but by less
                 // than the cost, so that a newcomer precedes the flow that has just been served.
                 let step = Double(change.cost) / Double(self.backlog.count + 2)
-                self.clock = max(self.clock, self.backlog.first?.start ?? flow.start) + step
+                self.clock = max(self.clock, self.backlog.first?.start ?? due) + step
             }
-            flow.start += Double(change.cost)
-            let wasWaiting = flow.waitingCount > 0
-            flow.apply(change, along: path.dropFirst())
-            if change.cost != 0 || wasWaiting != (flow.waitingCount > 0) {
+            if change.cost != 0 || wasWaiting != isWaiting {
                 if wasWaiting { self.backlog.removeOne { $0.name == name } }
-                if flow.waitingCount > 0 {
-                    let before = self.backlog.lastIndex { $0.start <= flow.start } ?? -1
-                    self.backlog.insert((name, flow.start), at: before + 1)
+                if isWaiting {
+                    let start = due + Double(change.cost)
+                    let before = self.backlog.lastIndex { $0.start <= start } ?? -1
+                    self.backlog.insert((name, start), at: before + 1)
                 }
             }
-            self.divisions[name] = flow.isIdle ? Flow(start: flow.start) : flow
             guard self.divisions.count > self.maxRemembered else { return }
             self.divisions = self.divisions.filter { !$0.value.isIdle }
             self.maxRemembered = Self.minRemembered + 2 * self.divisions.count
+        }
+
+        /// Applies a change at the parent's virtual time.
+        ///
+        /// - Returns: Its start before the charge, and whether it waited before and waits now.
+        private mutating func applyAsDivision(
+            _ change: Change, along path: ArraySlice<String>, at clock: Double
+        ) -> (due: Double, wasWaiting: Bool, isWaiting: Bool) {
+            let wasWaiting = self.waitingCount > 0
+            // Time without demand earns no credit.
+            let due = wasWaiting ? self.start : max(self.start, clock)
+            self.start = due + Double(change.cost)
+            if self.held + change.held == 0, self.waitingCount + change.waitingCount == 0 {
+                // An idle flow forgets its divisions, so they need no update.
+                self = Flow(start: self.start)
+            } else {
+                self.apply(change, along: path)
+            }
+            return (due, wasWaiting, self.waitingCount > 0)
         }
 
         /// Returns the first match among the oldest demands of the flows, in their order.
