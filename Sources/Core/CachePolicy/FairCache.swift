@@ -9,15 +9,16 @@ import Primitives
 public struct FairCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     @usableFromInline
     struct Entry: Sendable {
-        @usableFromInline let value: Value
+        @usableFromInline var value: Value
         @usableFromInline var isVisited = false
-        let tenant: String
+        @usableFromInline let tenant: String
         let sizeBytes: Int
     }
 
-    private struct Share: Sendable {
+    @usableFromInline
+    struct Share: Sendable {
         var keys = SieveCache<Key, Key>(capacityBytes: .max)
-        var lastInsertion: Instant
+        @usableFromInline var lastInsertion: Instant
 
         func weight(at now: Instant) -> Int {
             self.keys.sizeBytes * (1 + Int((now - self.lastInsertion).components.seconds / 60))
@@ -27,7 +28,7 @@ public struct FairCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     private let capacityBytes: Int
     private var sizeBytes = 0
     @usableFromInline var entries: [Key: Entry] = [:]
-    private var shares: [String: Share] = [:]
+    @usableFromInline var shares: [String: Share] = [:]
     /// The tenants by their weights at `time`. Only an eviction creates it, and it lasts a second.
     private var ranking: (tenants: FairnessTree<String>, time: Instant)?
 
@@ -39,6 +40,19 @@ public struct FairCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         guard let index = self.entries.index(forKey: key) else { return nil }
         self.entries.values[index].isVisited = true
         return self.entries.values[index].value
+    }
+
+    /// Changes an entry in place, which counts as a visit and as an insertion by its tenant.
+    ///
+    /// - Returns: The result of `change`, or `nil` if there is no such entry.
+    @inlinable
+    public mutating func update<Result>(
+        _ key: Key, at now: Instant, _ change: (inout Value) -> Result
+    ) -> Result? {
+        guard let index = self.entries.index(forKey: key) else { return nil }
+        self.entries.values[index].isVisited = true
+        self.shares[self.entries.values[index].tenant]?.lastInsertion = now
+        return change(&self.entries.values[index].value)
     }
 
     /// Adds or replaces an entry, unless it is larger than the whole cache.

@@ -36,6 +36,11 @@ final class UploadMeter: Sendable {
             self.owner = owner
             self.drive = bucket.isDrive ? bucket.name : owner.drive
         }
+
+        func hash(into hasher: inout Hasher) {
+            hasher.combine(self.tenant)
+            hasher.combine(self.drive)
+        }
     }
 
     private struct Account: Sendable {
@@ -229,11 +234,11 @@ final class UploadMeter: Sendable {
     }
 
     private func update<Value: Sendable>(_ key: Key, _ change: (inout Account) -> Value) -> Value {
-        self.accounts.withLock { accounts in
-            var account =
-                accounts.remove(key)
-                ?? Account(unreported: UploadVolume(at: self.cluster.clock.time))
-            defer { accounts.insert(account, for: key, of: key.tenant, at: self.environment.now) }
+        let now = self.environment.now
+        return self.accounts.withLock { accounts in
+            if let value = accounts.update(key, at: now, change) { return value }
+            var account = Account(unreported: UploadVolume(at: self.cluster.clock.time))
+            defer { accounts.insert(account, for: key, of: key.tenant, at: now) }
             return change(&account)
         }
     }
