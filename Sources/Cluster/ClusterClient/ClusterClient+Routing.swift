@@ -465,7 +465,9 @@ extension ClusterClient {
 
     /// Returns when a call must stop waiting, to have time for an attempt.
     private func lastStart(before deadline: Instant) -> Instant {
-        deadline - min(self.settings.attemptTimeout, (deadline - self.loop.now) / 2)
+        let (rest, timeout) = (deadline - self.loop.now, self.settings.attemptTimeout)
+        // Dividing a `Duration` is slow, and most calls have time enough.
+        return deadline - (rest >= timeout + timeout ? timeout : rest / 2)
     }
 
     /// Tells overload from an outage, during which calls also pile up, and a leader without a

@@ -13,8 +13,9 @@ public struct ZoneRule: Sendable {
 
     public func allows(_ holders: [NodeID]) -> Bool {
         // Three stores settle for any two, so that each of them can be restarted.
+        if self.layout.minCopies < 3 { return true }
         let zones = self.layout.zones(of: holders)
-        if zones.count > 1 || self.layout.minCopies < 3 { return true }
+        if zones.count > 1 { return true }
         let up = self.layout.nodes.lazy.filter { $0.state == .active && !self.down.contains($0.id) }
         let zone = zones.first ?? up.first?.zone
         return up.allSatisfy { $0.zone == zone }

@@ -93,7 +93,7 @@ package final class ChunkWriter: Sendable {
         let index: Int
         let homes: [NodeID]
         let zones: ZoneRule
-        let spares: @Sendable () -> [NodeID]
+        let name: ChunkName
         var write: ChunkWrite
         var attempt: ExtraCopies.Attempt
         var unsent: ChunkWrite.Sends = []
@@ -125,38 +125,13 @@ package final class ChunkWriter: Sendable {
     func store(
         all chunks: [Payload], on loop: any EventLoop, deadline: Instant
     ) async -> [Result<Placed, any Error>] {
-        // A refused write leaves orphans on the stores that have space, so retries would fill a new
-        // node before any chunk has moved there. If the fullest target accepts, the others will.
-        let tryFullest: @Sendable (Int) async -> Result<Placed, any Error>? = { index in
-            let (cluster, chunk) = (self.cluster, chunks[index])
-            guard let layout = cluster.layout,
-                let placed = try? self.place(chunk.request, in: layout, self.zones(of: layout))
-            else { return nil }
-            let (first, partition) = (placed.set.nodes, layout.partition(of: chunk.request.name))
-            let spares = layout.handoffOrder(for: partition) { cluster.isLive($0) }
-            var nodes: [NodeID] = first + spares.filter { !first.contains($0) }
-            var reasons: [String] = []
-            let end = min(deadline, self.environment.now + Self.zoneInterval)
-            while nodes.count >= first.count {
-                let free = await Array(nodes.prefix(first.count)).concurrentMap { node -> UInt64 in
-                    await cluster.storeStatus(of: node, by: end)?.freeBytes ?? UInt64.max
-                }
-                let node = nodes.remove(at: free.firstIndex(of: free.min() ?? 0) ?? 0)
-                let probe = CallProgress(at: self.environment.now, deadline: end)
-                let outcomes = await self.send([chunk], to: node, StoreScores(), probe, on: loop)
-                guard case .full = outcomes[0] else { return nil }
-                reasons.append("node \(node): disk full")
-            }
-            self.counters.refusedFull.add()
-            let reason = reasons.joined(separator: "; ")
-            return .failure(
-                AccessError.diskFull("too few stores have free space for a chunk: \(reason)"))
-        }
         var results = [Result<Placed, any Error>?](repeating: nil, count: chunks.count)
         let whole = CallProgress(at: self.environment.now, deadline: deadline)
         // Probing costs extra round trips, so it begins only once a write was refused for space.
         if self.counters.refusedFull.value > 0, HealthMonitor(self.cluster).isNearlyFull {
-            results = await chunks.indices.concurrentMap(tryFullest)
+            results = await chunks.concurrentMap {
+                await self.tryFullest($0, on: loop, by: deadline)
+            }
         }
         var reason = "no store in a second zone accepted a chunk"
         while true {
@@ -173,6 +148,38 @@ package final class ChunkWriter: Sendable {
             }
         }
         return results.map { $0 ?? .failure(AccessError.unavailable(reason)) }
+    }
+
+    /// Offers a chunk to the fullest of its stores, and returns a failure if too few have space.
+    ///
+    /// A refused write leaves orphans on the stores that have space, so retries would fill a new
+    /// node before any chunk has moved there. If the fullest target accepts, the others will.
+    private func tryFullest(
+        _ chunk: Payload, on loop: any EventLoop, by deadline: Instant
+    ) async -> Result<Placed, any Error>? {
+        let cluster = self.cluster
+        guard let layout = cluster.layout,
+            let placed = try? self.place(chunk.request, in: layout, self.zones(of: layout))
+        else { return nil }
+        let (first, partition) = (placed.set.nodes, layout.partition(of: chunk.request.name))
+        let spares = layout.handoffOrder(for: partition) { cluster.isLive($0) }
+        var nodes: [NodeID] = first + spares.filter { !first.contains($0) }
+        var reasons: [String] = []
+        let end = min(deadline, self.environment.now + Self.zoneInterval)
+        while nodes.count >= first.count {
+            let free = await Array(nodes.prefix(first.count)).concurrentMap { node -> UInt64 in
+                await cluster.storeStatus(of: node, by: end)?.freeBytes ?? UInt64.max
+            }
+            let node = nodes.remove(at: free.firstIndex(of: free.min() ?? 0) ?? 0)
+            let probe = CallProgress(at: self.environment.now, deadline: end)
+            let outcomes = await self.send([chunk], to: node, StoreScores(), probe, on: loop)
+            guard case .full = outcomes[0] else { return nil }
+            reasons.append("node \(node): disk full")
+        }
+        self.counters.refusedFull.add()
+        let reason = reasons.joined(separator: "; ")
+        return .failure(
+            AccessError.diskFull("too few stores have free space for a chunk: \(reason)"))
     }
 
     private func zones(of layout: Layout) -> ZoneRule {
@@ -209,12 +216,7 @@ package final class ChunkWriter: Sendable {
                 let (homes, set) = try self.place(chunk.request, in: layout, zones)
                 guard zones.allows(set.nodes) else { continue }
                 var state = RunningWrite(
-                    index: index, homes: homes, zones: zones,
-                    spares: { [cluster, name = chunk.request.name] in
-                        layout.handoffOrder(for: layout.partition(of: name)) {
-                            cluster.isLive($0) && !zones.down.contains($0)
-                        }
-                    },
+                    index: index, homes: homes, zones: zones, name: chunk.request.name,
                     write: ChunkWrite(set, homes: homes, zones: zones),
                     attempt: .init(at: self.environment.now))
                 state.unsent = state.write.start()
@@ -222,7 +224,8 @@ package final class ChunkWriter: Sendable {
                 writes.append(state)
             } catch { results[index] = .failure(error) }
         }
-        for state in await self.run(writes, of: chunks, in: layout, on: loop, whole) {
+        await self.run(&writes, of: chunks, in: layout, on: loop, whole)
+        for state in writes {
             do {
                 guard let placed = try self.result(of: state, in: layout) else { continue }
                 results[state.index] = .success(placed)
@@ -231,25 +234,24 @@ package final class ChunkWriter: Sendable {
         return results
     }
 
-    /// Makes calls until no write is open, and returns their last states.
+    /// Makes calls until no write is open.
     private func run(
-        _ started: [RunningWrite], of chunks: [Payload], in layout: Layout, on loop: any EventLoop,
-        _ whole: CallProgress
-    ) async -> [RunningWrite] {
+        _ writes: inout [RunningWrite], of chunks: [Payload], in layout: Layout,
+        on loop: any EventLoop, _ whole: CallProgress
+    ) async {
         let began = self.environment.now
         // Without another store, no lateness could change anything, so there is no race to run.
         if self.isOnlyStore(in: layout) {
-            var writes = started
             for call in self.takeCalls(from: &writes, of: chunks, within: whole) {
                 let outcomes = await self.send(
                     call.chunks, to: call.node, call.scores, call.progress, on: loop)
-                self.apply(outcomes, at: call.places, to: &writes)
+                self.apply(outcomes, at: call.places, to: &writes, in: layout)
             }
             _ = self.advance(&writes, in: layout, since: began)
-            return writes
+            return
         }
-        return await withTaskGroup(of: Event.self) { group -> [RunningWrite] in
-            var (writes, isRetryScheduled) = (started, false)
+        await withTaskGroup(of: Event.self) { group in
+            var isRetryScheduled = false
             while writes.contains(where: { $0.isOpen }) {
                 for call in self.takeCalls(from: &writes, of: chunks, within: whole) {
                     let (node, places, scores) = (call.node, call.places, call.scores)
@@ -272,7 +274,7 @@ package final class ChunkWriter: Sendable {
                 switch event {
                 case .retry: isRetryScheduled = false
                 case .outcomes(let outcomes, let places):
-                    self.apply(outcomes, at: places, to: &writes)
+                    self.apply(outcomes, at: places, to: &writes, in: layout)
                 }
                 let mustPoll = self.advance(&writes, in: layout, since: began)
                 guard mustPoll, !isRetryScheduled, !Task.isCancelled else { continue }
@@ -284,7 +286,6 @@ package final class ChunkWriter: Sendable {
             }
             // Stores that haven't responded may end up with a surplus copy, which is harmless.
             group.cancelAll()
-            return writes
         }
     }
 
@@ -292,14 +293,19 @@ package final class ChunkWriter: Sendable {
     private func takeCalls(
         from writes: inout [RunningWrite], of chunks: [Payload], within whole: CallProgress
     ) -> [Call] {
-        var calls: [NodeID: [Int]] = [:]
+        var calls: [(node: NodeID, places: [Int])] = []
         for place in writes.indices where writes[place].isOpen {
             for node in exchange(&writes[place].unsent, with: []) {
                 if !writes[place].homes.contains(node) { self.counters.handoffWrites.add() }
-                calls[node, default: []].append(place)
+                let index = calls.partitioningIndex { $0.node >= node }
+                if index < calls.count, calls[index].node == node {
+                    calls[index].places.append(place)
+                } else {
+                    calls.insert((node, [place]), at: index)
+                }
             }
         }
-        return calls.sorted { $0.key < $1.key }.map { node, places -> Call in
+        return calls.map { node, places -> Call in
             let sent = places.map { chunks[writes[$0].index] }
             let size = sent.reduce(0) { $0 + $1.request.sealedBytes }
             let scores = self.scores[SizeClass(sealedBytes: size).rawValue]
@@ -310,10 +316,12 @@ package final class ChunkWriter: Sendable {
         }
     }
 
-    private func apply(_ outcomes: [SendOutcome], at places: [Int], to writes: inout [RunningWrite])
-    {
+    private func apply(
+        _ outcomes: [SendOutcome], at places: [Int], to writes: inout [RunningWrite],
+        in layout: Layout
+    ) {
         for (place, outcome) in zip(places, outcomes) where writes[place].isOpen {
-            let sends = self.apply(outcome, to: &writes[place])
+            let sends = self.apply(outcome, to: &writes[place], in: layout)
             writes[place].unsent += sends
         }
     }
@@ -351,7 +359,7 @@ package final class ChunkWriter: Sendable {
     }
 
     private func result(of state: RunningWrite, in layout: Layout) throws -> Placed? {
-        let reason = state.reasons.joined(separator: "; ")
+        var reason: String { state.reasons.joined(separator: "; ") }
         switch state.write.outcome {
         case .durable(let holders, let exceptions):
             let isAtHome = exceptions.isEmpty && holders.count == layout.replicaCount
@@ -374,10 +382,18 @@ package final class ChunkWriter: Sendable {
         }
     }
 
-    private func apply(_ outcome: SendOutcome, to state: inout RunningWrite) -> ChunkWrite.Sends {
-        let spares = state.spares
+    private func apply(
+        _ outcome: SendOutcome, to state: inout RunningWrite, in layout: Layout
+    ) -> ChunkWrite.Sends {
         // The spares are computed only when one may be needed, from the stores that are live now.
-        if case .stored = outcome {} else { state.write.offer(spares: spares()) }
+        if case .stored = outcome {
+        } else {
+            let (partition, down) = (layout.partition(of: state.name), state.zones.down)
+            state.write.offer(
+                spares: layout.handoffOrder(for: partition) {
+                    self.cluster.isLive($0) && !down.contains($0)
+                })
+        }
         switch outcome {
         case .stored(let node):
             state.holders.append(node)
@@ -467,5 +483,4 @@ package final class ChunkWriter: Sendable {
                 "only \(live) stores are reachable; \(needed) are required")
         }
     }
-
 }

@@ -60,11 +60,13 @@ struct StoredChunks: Sendable {
 
     /// Records that the body's chunk at index `position` is stored.
     mutating func stored(_ chunk: StoredChunk, at position: Int) {
-        self.early[position] = chunk
+        guard position == self.count else { return self.early[position] = chunk }
         // One chunk can close the gap before several that were waiting.
-        while let chunk = self.early.removeValue(forKey: self.count) {
+        var next: StoredChunk? = chunk
+        while let chunk = next {
             self.ordered.append(chunk)
             self.count += 1
+            next = self.early.removeValue(forKey: self.count)
         }
     }
 
@@ -105,13 +107,13 @@ extension ObjectContent {
     init(_ chunks: [StoredChunk], sealedFor version: VersionID) {
         // If one chunk was placed by layout 7 and the others by 8, the commit must say 7. The group
         // then has the placement repaired. With 8, that chunk would count as being on its homes.
-        let new = chunks.filter { !$0.isReused }
-        let placedBy: LayoutVersion? = new.map(\.placedBy).min()
+        let new = chunks.lazy.filter { !$0.isReused }
+        let placedBy: LayoutVersion? = new.map { $0.placedBy }.min()
         let shared: [UInt16] = chunks.indices.filter { chunks[$0].isReused }.map { UInt16($0) }
         self.init(
             .chunks(chunks.map(\.reference)), placedBy: placedBy ?? .none, sealedFor: version,
             // The group refuses new chunks that are older than 6 hours, which may have been
             // deleted. With a later time, it could commit a file whose first chunk is gone.
-            oldestSealed: new.map(\.sealed).min(), deduplication: Deduplication(shared: shared))
+            oldestSealed: new.map { $0.sealed }.min(), deduplication: Deduplication(shared: shared))
     }
 }
