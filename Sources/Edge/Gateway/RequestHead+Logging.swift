@@ -50,9 +50,9 @@ extension RequestHead {
     static let maxUserAgentBytes = 512
 
     /// The start of `User-Agent`. It is searched for many clients' names, several times a request.
-    package var userAgent: String? {
-        self.headers.first("user-agent").map {
-            String(repairing: $0.prefix(Self.maxUserAgentBytes))
-        }
+    package var userAgentBytes: ArraySlice<UInt8>? {
+        self.headers.first("user-agent")?.prefix(Self.maxUserAgentBytes)
     }
+
+    package var userAgent: String? { self.userAgentBytes.map { String(repairing: $0) } }
 }

@@ -32,24 +32,25 @@ package struct ClientQuirks {
     let unlimitedQuota: Int64?
 
     package init(_ head: RequestHead) {
-        let agent = head.userAgent ?? ""
-        self.isAndroid = agent.containsBytes("Android") || agent.containsBytes("-android/")
-        let isOwnCloudPhone = agent.containsBytes("ownCloud-android/")
+        let agent = head.userAgentBytes ?? []
+        self.isAndroid = agent.has("Android") || agent.has("-android/")
+        let isOwnCloudPhone = agent.has("ownCloud-android/")
         self.unreadableProperty = isOwnCloudPhone ? .dav("creationdate") : nil
         self.unlimitedQuota = isOwnCloudPhone ? -3 : nil
-        let isExtension = agent.hasBytePrefix("Nextcloud-macOS/")
-        let isDesktop = isExtension || agent.containsBytes("mirall/")
+        let isExtension = agent.begins("Nextcloud-macOS/")
+        let isDesktop = isExtension || agent.has("mirall/")
         self.isDesktopSync = isDesktop
         // Both have the same User-Agent. Only the File Provider sends the first header, and only
         // the sync engine the second, though a proxy may add it.
         self.isFileProvider =
-            isDesktop && (isExtension || agent.containsBytes("(Macintosh"))
+            isDesktop && (isExtension || agent.has("(Macintosh"))
             && (head.headers.contains("ocs-apirequest") || !head.headers.contains("x-request-id"))
         self.comparesHashes =
-            isDesktop || ["rclone", "Nextcloud", "ownCloud"].contains { agent.containsBytes($0) }
+            isDesktop || agent.has("rclone") || agent.has("Nextcloud") || agent.has("ownCloud")
             || head.headers.contains("x-oc-mtime") || head.headers.contains("oc-checksum")
-        self.isCaseInsensitive = ["Microsoft-WebDAV", "Microsoft Office", "WebDAVFS", "WebDAVLib"]
-            .contains { agent.hasPrefix($0) }
+        self.isCaseInsensitive =
+            agent.begins("Microsoft-WebDAV") || agent.begins("Microsoft Office")
+            || agent.begins("WebDAVFS") || agent.begins("WebDAVLib")
     }
 
     /// Whether this is a desktop client that mirrors folders in sync runs.
@@ -111,6 +112,20 @@ package struct ClientQuirks {
             self.isDesktopSync ? .locked : .conflict,
             "The folder already contains \(present), which differs only in case or Unicode "
                 + "normalization. Choose another name")
+    }
+}
+
+/// Searches that allocate nothing, since a request makes dozens.
+extension ArraySlice<UInt8> {
+    fileprivate func has(_ word: StaticString) -> Bool {
+        let word = UnsafeBufferPointer(start: word.utf8Start, count: word.utf8CodeUnitCount)
+        return self.withUnsafeBufferPointer { bytes in
+            bytes.indices.contains { bytes[$0] == word[0] && bytes[$0...].starts(with: word) }
+        }
+    }
+
+    fileprivate func begins(_ word: StaticString) -> Bool {
+        self.prefix(word.utf8CodeUnitCount).has(word)
     }
 }
 
