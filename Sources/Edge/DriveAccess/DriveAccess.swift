@@ -256,9 +256,17 @@ package final class DriveAccess: Sendable {
         }
     }
 
+    /// Decides about a file whose content is stored, but whose command was refused. It returns the
+    /// precondition for one more command, which has no `Upload.conditions`, or `nil` to give up.
+    package typealias Reconsider = (DriveRefusal) async throws -> ItemPrecondition?
+
+    /// The size from which even an owner's body that is under way waits for a `preflight`.
+    package static let largeUploadBytes: UInt64 = 4 << 20
+
     /// Stores a file. Returns once its content is durable and the file is committed to the tree.
     package func store(
-        _ source: any BodySource, _ upload: Upload, on loop: any EventLoop, deadline: Instant
+        _ source: any BodySource, _ upload: Upload, on loop: any EventLoop, deadline: Instant,
+        reconsider: Reconsider = { _ in nil }
     ) async throws -> LocatedItem {
         var upload = upload
         guard upload.attributes.fitsDrive else { throw DriveRefusal.mediaTypeTooLong }
@@ -267,7 +275,7 @@ package final class DriveAccess: Sendable {
         let isOwn = bucket.bucket.owner == upload.subject.user.owner
         let size = upload.declared.sizeBytes
         let isInline = size.map { $0 <= self.objects.bodies.inlineBytes } ?? false
-        let largeBytes: UInt64 = upload.isUnderWay ? 4 << 20 : 256 << 10
+        let largeBytes: UInt64 = upload.isUnderWay ? Self.largeUploadBytes : 256 << 10
         let isTrusted = isOwn && size ?? 0 < largeBytes && upload.conflictPath == nil
         if !isTrusted, !isInline { try await self.preflight(for: &upload, deadline: deadline) }
         let permission =
@@ -278,7 +286,7 @@ package final class DriveAccess: Sendable {
         let sender = LiveSubject(upload.subject, self)
         let written = try await self.write(source, upload, in: bucket, on: loop, deadline: deadline)
         upload.subject = try await sender.current(deadline: written.deadline)
-        return try await written.commit(as: upload, self.objects, on: loop)
+        return try await written.commit(as: upload, self.objects, on: loop, reconsider: reconsider)
     }
 
     /// Returns a drive's bucket, with its key.

@@ -1,4 +1,5 @@
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 
 /// The checksums that a request declares for its content, in `Content-MD5`, `OC-Checksum`,
@@ -7,18 +8,7 @@ import Primitives
 /// A client takes success as proof that its bytes have arrived intact. So whoever parses these
 /// headers verifies all of them, through `ChecksummedBody` or `DeclaredBody`, or refuses them.
 package struct DeclaredChecksums: Sendable {
-    package enum Algorithm: String, CaseIterable, Sendable {
-        case md5, sha1, sha256, adler32
-
-        fileprivate var sizeBytes: Int {
-            switch self {
-            case .md5: 16
-            case .sha1: 20
-            case .sha256: 32
-            case .adler32: 4
-            }
-        }
-    }
+    package typealias Algorithm = ChecksumVerifier.Algorithm
 
     package private(set) var values: [Algorithm: [UInt8]] = [:]
 
@@ -69,6 +59,17 @@ package struct DeclaredChecksums: Sendable {
         where self.values[algorithm] != nil && !verified.contains(algorithm) {
             throw Refusal(
                 .invalidDigest, "This request can't verify a checksum of the type \(algorithm)")
+        }
+    }
+}
+
+extension ChecksumVerifier.Algorithm {
+    fileprivate var sizeBytes: Int {
+        switch self {
+        case .md5: 16
+        case .sha1: 20
+        case .sha256: 32
+        case .adler32: 4
         }
     }
 }

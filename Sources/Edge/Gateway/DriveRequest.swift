@@ -42,11 +42,12 @@ extension DriveRequest {
 
     /// Stores a file, and returns once it is durable.
     package func store(
-        _ body: any BodySource, _ upload: DriveAccess.Upload
+        _ body: any BodySource, _ upload: DriveAccess.Upload,
+        reconsider: DriveAccess.Reconsider = { _ in nil }
     ) async throws -> LocatedItem {
         var upload = upload
         upload.isUnderWay = !self.exchange.head.expectsContinue
         return try await self.drives.store(
-            body, upload, on: self.exchange.loop, deadline: self.deadline)
+            body, upload, on: self.exchange.loop, deadline: self.deadline, reconsider: reconsider)
     }
 }

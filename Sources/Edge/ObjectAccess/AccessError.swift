@@ -63,6 +63,8 @@ package enum DeclaredDigest: String, Equatable, Sendable {
     case md5 = "MD5"
     case crc32 = "CRC-32"
     case crc32c = "CRC-32C"
+    /// One of those that `ChecksumVerifier` checks.
+    case checksum
 }
 
 /// An error from receiving a request body.

@@ -77,7 +77,7 @@ package struct DAVRequest: DriveRequest {
 
     /// Resolves a decoded URL path, matching the name of a mount regardless of case.
     func locate(
-        ignoringMountCase segments: [String], trustsMounts: Bool = false
+        ignoringMountCase segments: [String], trustsMounts: @autoclosure () -> Bool = false
     ) async throws -> DAVPath {
         let path = try DAVPath(segments: segments, for: self.user)
         guard path.isInTree, !path.names.isEmpty else { return path }
@@ -91,7 +91,7 @@ package struct DAVRequest: DriveRequest {
             inside = path.entering(try await self.listMounts(bypassCache: true))
         }
         guard let item = inside.mount?.item else { return path }
-        if trustsMounts, inside.treeName == inside.mount?.name { return inside }
+        if inside.treeName == inside.mount?.name, trustsMounts() { return inside }
         // Once a shared item is gone, its name is free for one of the user's own.
         let isThere = try await self.find(ItemPath(from: item.number), in: item.drive) != nil
         return isThere ? inside : path
@@ -167,7 +167,7 @@ package struct DAVRequest: DriveRequest {
     /// The limit of the elements in an XML body.
     private static let elementLimit = 1_000
     /// The limit of a body that is read as a whole.
-    static let maxBodyBytes = 256 << 10
+    private static let maxBodyBytes = 256 << 10
 
     /// Reads the whole body of a request that isn't a large upload.
     func body() async throws -> [UInt8] {

@@ -56,6 +56,26 @@ import Testing
         }
     }
 
+    @Test func `a PUT that is stored before any lookup gets the same responses`() throws {
+        try DAVClient.run(.nextcloud) { dora, _ in
+            let (client, file) = (dora.desktop, content(300_000))
+            let (right, wrong) = (["OC-Checksum": sha1(file)], ["OC-Checksum": sha1([1])])
+            let refused = try await client.expect(400, "PUT a", body: file, headers: wrong)
+            expectTrue(refused.text.containsBytes("The computed checksum does not match"))
+            // The drive refuses the repetition, and takes the same chunks after the lookup.
+            for status in [201, 204] {
+                try await client.expect(status, "PUT a", body: file, headers: right)
+                try await dora.expectFile("a", body: file)
+            }
+            expectTrue(try await dora.property("oc:checksums", of: "a").hasBytePrefix(sha1(file)))
+            try await client.expect(412, "PUT a", body: file)
+            try await dora.create("folder/")
+            for (status, path) in [(409, "A"), (409, "missing/a"), (405, "folder")] {
+                try await dora.expect(status, "PUT \(path)", body: file)
+            }
+        }
+    }
+
     @Test func `a MOVE doesn't replace a file`() throws {
         try DAVClient.run(.nextcloud) { dora, _ in
             try await dora.create("a")

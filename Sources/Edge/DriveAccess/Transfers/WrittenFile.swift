@@ -23,16 +23,29 @@ struct WrittenFile: Sendable {
 
     /// Commits the file with a command of its own, and returns it.
     func commit(
-        as upload: DriveAccess.Upload, _ objects: ObjectAccess, on loop: any EventLoop
+        as upload: DriveAccess.Upload, _ objects: ObjectAccess, on loop: any EventLoop,
+        reconsider: DriveAccess.Reconsider = { _ in nil }
     ) async throws -> LocatedItem {
         var upload = upload
         var outcome = try await self.submit(as: upload, objects.bodies, on: loop)
         while case .driveRefused(let refusal) = outcome, upload.divert(after: refusal) {
             outcome = try await self.submit(as: upload, objects.bodies, on: loop)
         }
-        if case .driveRefused = outcome, case .upload(let long) = self.content {
-            objects.bodies.abandon(long, on: loop)
+        func abandon() {
+            if case .upload(let long) = self.content { objects.bodies.abandon(long, on: loop) }
         }
+        if case .driveRefused(let refusal) = outcome {
+            let precondition: ItemPrecondition?
+            do { precondition = try await reconsider(refusal) } catch {
+                abandon()
+                throw error
+            }
+            if let precondition {
+                (upload.precondition, upload.conditions) = (precondition, nil)
+                outcome = try await self.submit(as: upload, objects.bodies, on: loop)
+            }
+        }
+        if case .driveRefused = outcome { abandon() }
         return try self.item(in: outcome, objects).maskingName(as: upload.path.names.last)
     }
 

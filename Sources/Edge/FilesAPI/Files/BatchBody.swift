@@ -28,7 +28,9 @@ struct BatchBody {
         let bytes = try await request.exchange.collectBody(
             limitBytes: Self.documentLimitBytes + 1 + Self.contentLimitBytes)
         let sums = try DeclaredChecksums(request.exchange.head.headers)
-        try await ChecksummedBody(BytesSource(bytes), expected: sums).verify()
+        try await ChecksummedBody(
+            BytesSource(bytes), expected: sums, in: request.drives.environment
+        ).verify()
         let line = bytes.prefix { $0 != UInt8(ascii: "\n") }
         self.content = bytes.dropFirst(line.count + 1)
         guard line.count <= Self.documentLimitBytes else {

@@ -241,7 +241,7 @@ enum UploadOperations {
             request.exchange, limitBytes: declared.sizeBytes ?? .max)
         if isPatch || size < sizes.upperBound {
             let sums = try DeclaredChecksums(request.exchange.head.headers)
-            body = ChecksummedBody(body, expected: sums)
+            body = ChecksummedBody(body, expected: sums, in: request.drives.environment)
         }
         if isPatch {
             let base = try await self.base(of: upload, name, request)

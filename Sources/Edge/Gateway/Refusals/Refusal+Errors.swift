@@ -166,6 +166,11 @@ extension Refusal {
         case .bodyMismatch(.sha256): self.init(.wrongSignedDigest)
         case .bodyMismatch(.md5), .bodyMismatch(.crc32), .bodyMismatch(.crc32c):
             self.init(.wrongDigest)
+        case .bodyMismatch(.checksum):
+            // Nextcloud's sync clients retry the upload when they receive exactly this message.
+            self.init(
+                .wrongDigest,
+                "The computed checksum does not match the one received from the client.")
         case .bodyIncomplete: self.init(.incompleteBody)
         case .bodyTooLarge(let limitBytes): self = .tooLarge(limitBytes: limitBytes)
         case .exceedsLimit(let reason):

@@ -1,5 +1,5 @@
 import Compression
-import Gateway
+import ObjectAccess
 import Primitives
 
 /// White initials on a colored square, as in the web app's `avatar.js`. The apps crop it.
@@ -69,7 +69,7 @@ struct Avatar {
     /// Replaces gzip's header and trailer with zlib's header and Adler-32 checksum (RFC 1950).
     private static func zlibStream(of bytes: [UInt8]) -> [UInt8] {
         var adler32 = Adler32()
-        adler32.update(bytes[...])
+        bytes.withUnsafeBytes { adler32.update($0) }
         let gzip = StreamCompressor.compress(bytes, as: .gzip, level: 1)
         var stream: [UInt8] = [0x78, 0x01]
         stream += gzip[10..<gzip.count - 8]

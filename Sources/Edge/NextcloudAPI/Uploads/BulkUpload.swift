@@ -182,7 +182,9 @@ struct BulkUpload {
         }
         var sums = DeclaredChecksums()
         try sums.add(ownCloud: part.headers["oc-checksum"])
-        try await ChecksummedBody(BytesSource(part.bytes), expected: sums).verify()
+        try await ChecksummedBody(
+            BytesSource(part.bytes), expected: sums, in: self.request.drives.environment
+        ).verify()
         content.declared.wantsMD5 = true
         content.checksums = [ObjectChecksum(algorithm: .sha1, value: sha1)]
         return File(path: path, place: place, drive: drive, existing: existing, content: content)

@@ -44,16 +44,18 @@ extension ChunkedUploads {
         file.recordsMD5 = true
         let loop = self.request.exchange.loop
         let source = ObjectBody(try await parts.read(from: self.request.drives.objects, on: loop))
-        let body = ChecksummedBody(source, expected: sums, recordsSHA1: true)
         let located: LocatedItem
         if file.drive == folder.upload.bucket {
             // No edge has seen the whole file, so its checksums are verified by reading it back.
+            let body = ChecksummedBody(
+                source, expected: sums, recordsSHA1: true, in: self.request.drives.environment)
             try await body.verify()
             located = try await self.uploads.complete(
                 parts, as: file, checksums: body.verifiedChecksums, on: loop)
         } else {
             // Another drive has a different key, so it needs a copy.
-            located = try await FileMethods.store(body, file, self.request)
+            (file.declared.checksums, file.declared.wantsSHA1) = (sums.values, true)
+            located = try await FileMethods.store(source, file, self.request)
             // If this fails, the chunks are collected like those of an abandoned upload.
             try? await self.abort(folder, isStored: true)
         }

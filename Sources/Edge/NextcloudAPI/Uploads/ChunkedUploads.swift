@@ -199,8 +199,9 @@ struct ChunkedUploads {
 
     private func store(_ name: String, in folder: Folder) async throws {
         let sums = try DeclaredChecksums(self.request.head.headers)
-        let body = ChecksummedBody(ExchangeBody(self.request.exchange), expected: sums)
-        let declared = DeclaredBody(sizeBytes: self.request.head.contentLength)
+        let body = ExchangeBody(self.request.exchange)
+        var declared = DeclaredBody(sizeBytes: self.request.head.contentLength)
+        declared.checksums = sums.values
         let etag = try await self.put(body, declared, as: name, in: folder)
         await self.request.respond(
             .created, extend: { $0.addChecked("ETag", "\"\(etag.text)\"") })
@@ -209,13 +210,12 @@ struct ChunkedUploads {
     /// Deletes a chunk by storing an empty part. A resuming client deletes chunks that don't fit
     /// its plan.
     private func delete(_ name: String, in folder: Folder) async throws {
-        _ = try await self.put(
-            ChecksummedBody(BytesSource([])), DeclaredBody(sizeBytes: 0), as: name, in: folder)
+        _ = try await self.put(BytesSource([]), DeclaredBody(sizeBytes: 0), as: name, in: folder)
         await self.request.respond(.noContent)
     }
 
     private func put(
-        _ body: ChecksummedBody, _ declared: DeclaredBody, as name: String, in folder: Folder
+        _ body: any BodySource, _ declared: DeclaredBody, as name: String, in folder: Folder
     ) async throws -> ObjectETag {
         let rule =
             "Name each chunk by its number, offset or range. Chunks must have at least "

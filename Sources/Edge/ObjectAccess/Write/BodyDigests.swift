@@ -15,6 +15,10 @@ import Primitives
     /// Whether the client may take the ETag for the body's MD5, as those of S3 do. MD5 costs more
     /// than all else that an upload does with a byte.
     package var wantsMD5: Bool = true
+    /// The checksums that a WebDAV client declares. Unlike `md5`, they don't affect the ETag.
+    package var checksums: [ChecksumVerifier.Algorithm: [UInt8]] = [:]
+    /// Whether to store a SHA-1, even if `checksums` has none.
+    package var wantsSHA1: Bool = false
 }
 
 /// Where a body is in its file, which decides what is worth hashing while it arrives.
@@ -27,13 +31,14 @@ package enum BodyPosition: Sendable {
     case provisional
 }
 
-/// Computes the digests of a body in one pass: in a drive each block's SHA-256, and the MD5 and
-/// SHA-256 of the whole if the client declares or wants them. The ETag needs one of these two.
+/// Computes the digests of a body in one pass: in a drive each block's SHA-256, and those of the
+/// whole that the client declares or wants. The ETag needs an MD5 or a SHA-256.
 struct BodyDigests: Sendable {
     /// The digests of the whole body. At most one of the three is set.
     private var both: DualDigest?
     private var md5: MD5Digest?
     private var sha256: SHA256Digest?
+    private var verifier: ChecksumVerifier?
     private var crc32: UInt32 = 0
     private var crc32c: UInt32 = 0
     private let wantsCRC32: Bool
@@ -61,6 +66,8 @@ struct BodyDigests: Sendable {
         self.wantsCRC32 = hasBlocks || declared.crc32 != nil
         self.wantsCRC32C = declared.crc32c != nil
         self.hasBlocks = hasBlocks
+        self.verifier = ChecksumVerifier(
+            expecting: declared.checksums, wantsSHA1: declared.wantsSHA1)
         let isOneBlock = declared.sizeBytes ?? .max <= CatalogLimits.blockBytes
         let wantsMD5 = declared.md5 != nil || declared.wantsMD5
         let wantsSHA256 = declared.sha256 != nil || declared.wantsSHA256 || !wantsMD5
@@ -82,6 +89,7 @@ struct BodyDigests: Sendable {
     mutating func update(_ bytes: [UInt8]) { bytes.withUnsafeBytes { self.update($0) } }
 
     mutating func update(_ bytes: UnsafeRawBufferPointer) {
+        self.verifier?.update(bytes)
         var rest = bytes[...]
         while !rest.isEmpty {
             if self.hashesBlocks, self.isAtEndOfBlock {
@@ -178,6 +186,7 @@ struct BodyDigests: Sendable {
             }
             checksums.append(ObjectChecksum(algorithm: .crc32c, value: wanted))
         }
+        if let verifier { checksums += try verifier.finish() }
         return Finished(
             sha256: sha256, etag: etag, checksums: checksums,
             contentHash: self.hashesBlocks ? self.blockHashes.finish() : nil,

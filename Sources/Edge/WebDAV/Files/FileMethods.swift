@@ -54,34 +54,35 @@ package enum FileMethods {
             throw DAVProblem(
                 .notImplemented, "The client is too old to upload large files. Update it")
         }
-        guard let small = SmallUpload(request.head), small.mayStore(at: path, for: request.user)
-        else {
-            return try await request.discardingRefusedBody {
-                try await self.put(ExchangeBody(request.exchange), at: path, request)
-            }
+        try await request.discardingRefusedBody {
+            guard let small = SmallUpload(request.head),
+                try await small.store(at: path, request)
+            else { return try await self.put(ExchangeBody(request.exchange), at: path, request) }
         }
-        let bytes = try await request.body()
-        if try await small.store(bytes, at: path, request) { return }
-        try await self.put(BytesSource(bytes), at: request.locate(request.head.path), request)
     }
 
     /// Looks the target up, checks the conditions, and stores the file.
-    private static func put(
+    static func put(
         _ source: any BodySource, at path: DAVPath, _ request: DAVRequest
     ) async throws {
+        let target = try await self.checkedTarget(path, request)
+        var upload = self.upload(to: target, request)
+        let sums = try self.describe(&upload, by: request.head)
+        try await self.setPrecondition(of: &upload, at: target, sums, request)
+        let stored = try await self.store(source, upload, request)
+        await self.respond(
+            stored: stored, in: upload.drive, isNew: stored.item.number != target.item?.number,
+            request)
+    }
+
+    /// Looks up the target of a `PUT`. Throws if it is a folder, or a condition fails.
+    static func checkedTarget(_ path: DAVPath, _ request: DAVRequest) async throws -> DAVTarget {
         let target = try await request.prepareForFile(at: request.target(path, withFolder: false))
         guard target.item?.isFolder != true else {
             throw DAVProblem(.methodNotAllowed, "A folder with this name already exists")
         }
         try await request.checkConditions(target)
-        var upload = self.upload(to: target, request)
-        let sums = try self.describe(&upload, by: request.head)
-        try await self.setPrecondition(of: &upload, at: target, sums, request)
-        let body = ChecksummedBody(source, expected: sums, recordsSHA1: upload.recordsMD5)
-        let stored = try await self.store(body, upload, request)
-        await self.respond(
-            stored: stored, in: upload.drive, isNew: stored.item.number != target.item?.number,
-            request)
+        return target
     }
 
     /// Limits what an upload may replace. An `UnconditionalSave` may also change its destination.
@@ -107,8 +108,8 @@ package enum FileMethods {
         return upload
     }
 
-    /// Copies the file's type, size, time and options from the request's headers, and returns the
-    /// checksums that they declare.
+    /// Copies the file's type, size, time, checksums and options from the request's headers, and
+    /// returns the checksums.
     static func describe(
         _ upload: inout DriveAccess.Upload, by head: RequestHead
     ) throws -> DeclaredChecksums {
@@ -118,6 +119,7 @@ package enum FileMethods {
         }
         upload.declared.sizeBytes = head.contentLength
         upload.recordsMD5 = ClientQuirks(head).comparesHashes
+        upload.declared.wantsSHA1 = upload.recordsMD5
         // Finder uploads with chunked encoding and declares the length in this header.
         if head.isChunked, let text = head.headers.nonEmptyText("x-expected-entity-length") {
             guard let size = UInt64(text) else {
@@ -128,7 +130,9 @@ package enum FileMethods {
         upload.details.modifiedNanoseconds = try self.modified(head.headers)
         upload.details.createdSeconds = self.created(head.headers)
         upload.createsParents = head.headers.text("x-nc-webdav-auto-mkcol") == "1"
-        return try DeclaredChecksums(head.headers)
+        let sums = try DeclaredChecksums(head.headers)
+        upload.declared.checksums = sums.values
+        return sums
     }
 
     /// Parses `X-OC-Mtime`, the modification time in Unix seconds, and returns it in nanoseconds.
@@ -163,10 +167,11 @@ package enum FileMethods {
 
     /// Stores a body as a file. Throws 409 if its folder is missing.
     package static func store(
-        _ body: ChecksummedBody, _ upload: DriveAccess.Upload, _ request: DAVRequest
+        _ body: any BodySource, _ upload: DriveAccess.Upload, _ request: DAVRequest,
+        reconsider: DriveAccess.Reconsider = { _ in nil }
     ) async throws -> LocatedItem {
         do {
-            return try await request.store(body, upload)
+            return try await request.store(body, upload, reconsider: reconsider)
         } catch DriveRefusal.noSuchItem { throw DAVProblem.noFolder }
     }
 

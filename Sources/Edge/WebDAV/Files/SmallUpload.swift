@@ -5,11 +5,12 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// A `PUT` whose body is small enough to be kept in memory, and whose conditions `PutFile` can
-/// check. It takes one command and no query.
+/// A `PUT` of less than 4 MiB whose conditions `PutFile` can check. It takes one command and no
+/// query.
 ///
-/// If the drive refuses the command, `FileMethods` looks the target up and handles the request like
-/// any other. That path has the precise errors, and the cases that need more than one command.
+/// Only if the drive refuses the command is the target looked up, as for any other `PUT`. That
+/// gives the precise error, or shows that the file may be stored after all, as when a desktop
+/// client repeats an upload.
 struct SmallUpload {
     /// Whether the body needs no store. Others are sent only to the user's own drive like this,
     /// since a refused one takes space until it is collected.
@@ -20,7 +21,7 @@ struct SmallUpload {
     /// Returns `nil` unless the request is such a `PUT`.
     init?(_ head: RequestHead) {
         guard head.method == .put, !head.isChunked, let size = head.contentLength,
-            size <= DAVRequest.maxBodyBytes, !UnconditionalSave.isRequested(by: head),
+            size < DriveAccess.largeUploadBytes, !UnconditionalSave.isRequested(by: head),
             !head.headers.contains("oc-conflictbaseetag"), var rest = Conditions(head.headers)
         else { return nil }
         self.isInline = size <= CatalogLimits.inlineBytes
@@ -47,13 +48,6 @@ struct SmallUpload {
         }
     }
 
-    /// Returns whether the body may be stored before anything is known about its target.
-    func mayStore(at path: DAVPath, for user: UserName) -> Bool {
-        guard !self.isInline else { return true }
-        guard path.mount == nil, case .item(let drive, _) = path.place else { return false }
-        return drive == user.drive
-    }
-
     /// Adds a condition. Returns `false` if `PutFile` can't check it.
     private mutating func expect(_ condition: IfHeader.Condition) -> Bool {
         guard !condition.isNegated else { return false }
@@ -73,21 +67,46 @@ struct SmallUpload {
         return true
     }
 
-    /// Stores the file and sends the response. Returns `false` if the drive refused the file.
-    func store(_ bytes: [UInt8], at path: DAVPath, _ request: DAVRequest) async throws -> Bool {
+    /// Stores the file and sends the response. Returns `false`, and reads nothing, if the body must
+    /// not be stored before its target is looked up.
+    func store(at path: DAVPath, _ request: DAVRequest) async throws -> Bool {
         guard case .item(let drive, let item) = path.place else { return false }
+        let isOwn = path.mount == nil && drive == request.user.drive
+        guard isOwn || self.isInline else { return false }
         var upload = DriveAccess.Upload(to: item, in: drive, by: request.subject)
         let sums = try FileMethods.describe(&upload, by: request.head)
         upload.precondition = self.precondition
         upload.conditions = self.conditions
-        let body = ChecksummedBody(
-            BytesSource(bytes), expected: sums, recordsSHA1: upload.recordsMD5)
         let stored: LocatedItem
-        do {
-            stored = try await request.store(body, upload)
-        } catch let refusal as DriveRefusal where refusal != .locked { return false }
-        await FileMethods.respond(stored: stored, in: drive, isNew: !stored.isReplacement, request)
+        var target: DAVTarget?
+        if isOwn {
+            stored = try await FileMethods.store(ExchangeBody(request.exchange), upload, request) {
+                refusal in
+                guard Self.needsLookup(after: refusal, by: request.subject) else { return nil }
+                let found = try await FileMethods.checkedTarget(path, request)
+                target = found
+                return try request.precondition(forBytesAt: found, sums)
+            }
+        } else {
+            // If a mount is gone, the file belongs in the user's own drive, which has another key.
+            let bytes = try await request.body()
+            do {
+                stored = try await request.store(BytesSource(bytes), upload)
+            } catch let refusal as DriveRefusal where refusal != .locked {
+                let current = try await request.locate(request.head.path)
+                try await FileMethods.put(BytesSource(bytes), at: current, request)
+                return true
+            }
+        }
+        let isNew = target.map { $0.item?.number != stored.item.number } ?? !stored.isReplacement
+        await FileMethods.respond(stored: stored, in: drive, isNew: isNew, request)
         return true
+    }
+
+    /// Returns whether a lookup can change the response to an owner's refused file. A scope may
+    /// allow an upload, but not the editing that `SaveConditions` require.
+    private static func needsLookup(after refusal: DriveRefusal, by subject: Subject) -> Bool {
+        refusal == .changed || refusal == .wrongKind || subject.scope != nil && refusal != .locked
     }
 }
 

@@ -72,7 +72,7 @@ enum LockMethods {
         var upload = FileMethods.upload(to: target, request)
         upload.precondition = .absent
         do {
-            return try await FileMethods.store(ChecksummedBody(BytesSource([])), upload, request)
+            return try await FileMethods.store(BytesSource([]), upload, request)
         } catch {
             guard DAVProblem(of: error) == DAVProblem(DriveRefusal.changed) else { throw error }
             return nil

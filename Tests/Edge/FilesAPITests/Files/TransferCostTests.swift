@@ -74,15 +74,14 @@ extension APIClient {
         }
     }
 
-    @Test func `an owner's upload takes no query, or one for a large file in WebDAV`() throws {
+    @Test func `an owner's upload takes no query`() throws {
         try APIClient.run(nodeCount: 1) { _, ben in
             try await ben.awaitIndex()
             await (try ben.testbed.node(0)).maintenance?.stop()
             let cases = [
-                ("content/ben/a", 1_000_000, 0), ("/dav/ben/b", 100_000, 0),
-                ("/dav/ben/c", 1_000_000, 1),
+                ("content/ben/a", 1_000_000), ("/dav/ben/b", 100_000), ("/dav/ben/c", 1_000_000),
             ]
-            for (path, size, queries) in cases {
+            for (path, size) in cases {
                 var counts: [Int] = []
                 for number in 0..<4 {
                     let before = [Self.queries, Self.hashed].map { ben.total($0) }
@@ -91,7 +90,7 @@ extension APIClient {
                     expectEqual(ben.total(Self.hashed) - before[1], size, path)
                 }
                 // Some requests also fill the edge's caches.
-                expectEqual(counts.min(), queries, path)
+                expectEqual(counts.min(), 0, path)
             }
         }
     }
@@ -146,12 +145,18 @@ extension APIClient {
             try await ben.expect(201, "PUT content/ben/first.bin", body: bytes(9_000))
             let metrics = ["holdfast_store_chunks_stored_total", "holdfast_peer_calls_total"]
             let before = metrics.map { ben.total($0) }
+            let calls = [metrics[1], Self.queries, "holdfast_cluster_commands_total"]
+            var counts: [Int] = []
             for number in 0..<30 as Range<UInt64> {
+                let earlier: Int = calls.reduce(0) { $0 + ben.total($1) }
                 try await ben.expect(
                     201, "PUT content/ben/\(number).bin", body: bytes(9_000, number + 2))
+                counts.append(calls.reduce(0) { $0 + ben.total($1) } - earlier)
             }
+            // The command is all that an upload asks of its node.
+            expectEqual(counts.min(), 1)
             let costs = zip(metrics, before).map { ben.total($0) - $1 }
-            // Each upload submits a command, and background work makes a few calls meanwhile.
+            // Background work makes a few calls meanwhile.
             expectTrue(costs[0] == 30 && costs[1] < 55, "\(costs)")
         }
     }
