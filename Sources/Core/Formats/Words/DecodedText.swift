@@ -66,7 +66,8 @@ public struct DecodedText: Sendable, Equatable {
         if case .chosen(let encoding) = hint {
             return Self(encoding.decode(bytes, isComplete: isComplete), encoding, .chosen)
         }
-        let upperCount = bytes.count(where: { $0 >= 0x80 })
+        // Without a check for overflow, this loop is vectorized.
+        let upperCount = bytes.reduce(0) { $0 &+ Int($1 >> 7) }
         // A stray byte, as in a log with a cut line, must not garble all other characters.
         func attempt(_ encoding: TextEncoding?, _ source: Source) -> Self? {
             guard let encoding else { return nil }
@@ -111,10 +112,10 @@ public struct DecodedText: Sendable, Equatable {
 
     /// Returns the encoding in an XML declaration or in an HTML `meta` element.
     private static func declaration(in bytes: [UInt8]) -> TextEncoding? {
-        let head = bytes.prefix(Self.headBytes).filter { $0 > 0x20 }
-            .map { $0 &- 0x41 < 26 ? $0 | 0x20 : $0 }
+        let visible = bytes.prefix(Self.headBytes).lazy.filter { $0 > 0x20 }
         // Markdown or a program that only quotes such an element doesn't begin with one.
-        guard head.first == UInt8(ascii: "<") else { return nil }
+        guard visible.first == UInt8(ascii: "<") else { return nil }
+        let head = Array(visible)[...].lowercased
         for tag in head.split(separator: UInt8(ascii: "<")) {
             let isXML = tag.starts(with: "?xml".utf8)
             let key = (isXML ? "encoding=" : "charset=").utf8

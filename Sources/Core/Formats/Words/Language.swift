@@ -4,6 +4,8 @@ import Primitives
 ///
 /// A word can't simply be stemmed in all languages: Italian would make "rate" find "rats", and a
 /// filter would grow with each language. So a text has only those whose common words it uses.
+///
+/// `bit` and the entries of `StemCache` have space for 16 languages.
 enum Language: UInt8, CaseIterable {
     case english, german, french, spanish, italian, portuguese, dutch, swedish, norwegian, danish
     case finnish, hungarian, romanian, turkish
@@ -23,16 +25,22 @@ enum Language: UInt8, CaseIterable {
     private static let maxLead = 8
     private static let maxCommonWordBytes = 7
 
-    /// The languages of each common word, by its `key`.
-    private static let byCommonWord: [UInt64: [Language]] = {
-        var languages: [UInt64: [Language]] = [:]
+    /// The common words by their `key`, with the `bit` of each language that has them. It is a hash
+    /// table with linear probing, because a `Dictionary` would take longer than finding the words.
+    private static let commonWordTable: [(key: UInt64, languages: UInt16)] = {
+        var table = [(key: UInt64, languages: UInt16)](repeating: (0, 0), count: 1 << 10)
         for language in Language.allCases {
             for word in language.commonWords.splitBytes(separator: " ") {
-                languages[Language.key(of: Array(word.utf8)[...]), default: []].append(language)
+                let bytes = Array(word.utf8)
+                let key = Language.key(of: bytes.span)
+                let position = Language.position(of: key, in: table)
+                table[position] = (key, table[position].languages | language.bit)
             }
         }
-        return languages
+        return table
     }()
+
+    private var bit: UInt16 { 1 << self.rawValue }
 
     /// Frequent words that are rare in English and in source code. A word that is frequent in
     /// several languages is listed for each.
@@ -60,14 +68,15 @@ enum Language: UInt8, CaseIterable {
     static func detect(in text: [UInt8]) -> [Language] {
         var tokenizer = Tokenizer(Array(text.prefix(Self.sampleBytes)))
         // For each common word in the text, the languages that have it.
-        var evidence: [[Language]] = []
+        var evidence: [UInt16] = []
+        let table = Self.commonWordTable
         while let word = tokenizer.next() {
             guard word.range.count <= Self.maxCommonWordBytes else { continue }
-            if let languages = Self.byCommonWord[Self.key(of: text[word.range])] {
-                evidence.append(languages)
-            }
+            let key = Self.key(of: text.span.extracting(word.range))
+            let languages = table[Self.position(of: key, in: table)].languages
+            if languages != 0 { evidence.append(languages) }
         }
-        func count(_ language: Language) -> Int { evidence.count { $0.contains(language) } }
+        func count(_ language: Language) -> Int { evidence.count { $0 & language.bit != 0 } }
         let lead = Self.allCases.map(count).max() ?? 0
         if lead < Self.minEvidence, text.count <= Self.shortTextBytes { return Self.latin }
         var found: [Language] = []
@@ -79,22 +88,35 @@ enum Language: UInt8, CaseIterable {
         {
             found.append(best.language)
             // Otherwise "der" and "den" would make every German text Danish as well.
-            evidence.removeAll { $0.contains(best.language) }
+            evidence.removeAll { $0 & best.language.bit != 0 }
         }
         return found
     }
 
-    /// Returns the bytes of a word of up to `maxCommonWordBytes` as a number.
-    private static func key(of word: ArraySlice<UInt8>) -> UInt64 {
-        var first = word.first ?? 0
+    /// Returns the bytes of a word, of which there are 1 to `maxCommonWordBytes`, as a number.
+    private static func key(of word: Span<UInt8>) -> UInt64 {
+        var key = UInt64(word[0])
         // A capital may begin a sentence, but on its own it is an initial or a variable.
-        if word.count > 1, first < 0x80 { first |= 0x20 }
-        return word.dropFirst().reduce(UInt64(first)) { $0 << 8 | UInt64($1) }
+        if word.count > 1, key < 0x80 { key |= 0x20 }
+        for offset in 1..<word.count { key = key << 8 | UInt64(word[offset]) }
+        return key
     }
 
-    /// Returns the languages in which to stem a folded word, given those of its text.
-    static func applying(to word: [UInt8], in latin: [Language]) -> [Language] {
-        switch PlainText.scalar(at: 0, in: word)?.value ?? 0 {
+    /// Returns where a key is in the table of common words, or else belongs.
+    private static func position(of key: UInt64, in table: [(key: UInt64, languages: UInt16)])
+        -> Int
+    {
+        var position = Int(truncatingIfNeeded: StableHash.mix(key)) & (table.count - 1)
+        while table[position].key != 0, table[position].key != key {
+            position = (position + 1) & (table.count - 1)
+        }
+        return position
+    }
+
+    /// Returns the languages in which to stem a folded word, given its first scalar and the
+    /// languages of its text.
+    static func applying(to initial: Unicode.Scalar?, in latin: [Language]) -> [Language] {
+        switch initial?.value ?? 0 {
         case 0x61...0x7a, 0xc0...0x24f: latin
         case 0x370...0x3ff: [.greek]
         case 0x400...0x4ff: [.russian]

@@ -5,62 +5,69 @@ import Primitives
 /// That time shows whether a word was in an earlier text. So a cache must serve only texts whose
 /// senders may know each other's words.
 public struct StemCache: Sendable {
+    /// A word that is short enough for the cache.
+    struct Key {
+        /// Words have no zero bytes, which therefore serve as padding.
+        fileprivate var bytes: UInt128 = 0
+        fileprivate let hash: Int
+
+        init?(_ word: Span<UInt8>) {
+            guard word.count <= StemCache.maxWordBytes else { return nil }
+            for offset in word.indices { self.bytes = self.bytes << 8 | UInt128(word[offset]) }
+            let high = StableHash.mix(UInt64(truncatingIfNeeded: self.bytes >> 64))
+            let hash = StableHash.mix(high ^ UInt64(truncatingIfNeeded: self.bytes))
+            self.hash = Int(truncatingIfNeeded: hash)
+        }
+    }
+
+    /// A word with its stems in all languages. With an entry for each language, a word would wait
+    /// for memory several times.
+    private struct Entry {
+        var word: UInt128 = 0
+        /// A byte for each `Language`, which is 0 if the stem isn't known. Its low 4 bits say how
+        /// many bytes the stem drops, and its high ones are the index in `suffixes` plus one.
+        var edits = SIMD16<UInt8>()
+    }
+
     /// The size at which a cache stops growing. A new word then replaces another.
     public static let maxBytes = 256 << 10
-    private static let minEntries = 256
-    private static let maxWordBytes = 12
-    private static let maxSuffixBytes = 2
+    private static let minEntries = 128
+    private static let maxWordBytes = 15
+    /// What a cached stem may add, as "happi" and "hope" do to "happy" and "hoping". At most 15.
+    private static let suffixes: [[UInt8]] = [[]] + "ieaclnorstuxy".utf8.map { [$0] }
 
-    /// A direct-mapped table, whose size is a power of two. From its highest bits down, an entry
-    /// has the word (96 bits), the language (8), how many of the word's bytes the stem keeps (8),
-    /// and the bytes that it adds (16). So "happy" has 4 and "i". Words have no zero bytes, which
-    /// therefore serve as padding. An unused entry is 0, which is true of the empty word.
-    private var entries: [UInt128] = []
+    /// A direct-mapped table, whose size is a power of two.
+    private var entries: [Entry] = []
     private var additionCount = 0
 
     public init() {}
 
-    public var sizeBytes: Int { self.entries.count * MemoryLayout<UInt128>.stride }
+    public var sizeBytes: Int { self.entries.count * MemoryLayout<Entry>.stride }
 
-    /// Appends a word's stem to `stem`, or returns `false` if it isn't known.
-    func find(_ word: [UInt8], in language: Language, appendingTo stem: inout [UInt8]) -> Bool {
-        guard !self.entries.isEmpty, let key = Self.key(of: word, in: language) else {
-            return false
-        }
+    /// Returns what turns a word into its stem, or `nil` if that isn't known.
+    func find(_ key: Key, in language: Language) -> Stemmers.Edit? {
+        guard !self.entries.isEmpty else { return nil }
         let entry = self.entries[self.index(of: key)]
-        guard entry >> 24 == key else { return false }
-        stem += word[..<Int(UInt8(truncatingIfNeeded: entry >> 16))]
-        let suffix = UInt16(truncatingIfNeeded: entry)
-        if suffix > 0xff { stem.append(UInt8(suffix >> 8)) }
-        if suffix > 0 { stem.append(UInt8(suffix & 0xff)) }
-        return true
+        let code = Int(entry.edits[Int(language.rawValue)])
+        guard entry.word == key.bytes, code != 0 else { return nil }
+        return Stemmers.Edit(droppedBytes: code & 15, suffix: Self.suffixes[code >> 4 - 1])
     }
 
-    /// Keeps a word's stem, if both fit into an entry.
-    mutating func add(_ stem: [UInt8], of word: [UInt8], in language: Language) {
-        var kept = 0
-        while kept < min(stem.count, word.count), stem[kept] == word[kept] { kept += 1 }
-        guard stem.count - kept <= Self.maxSuffixBytes, let key = Self.key(of: word, in: language)
-        else { return }
-        if self.entries.isEmpty { self.entries = Array(repeating: 0, count: Self.minEntries) }
-        self.additionCount += 1
-        if 2 * self.additionCount > self.entries.count, self.sizeBytes < Self.maxBytes {
-            // An index gains one bit, so each word is found in one of the two halves.
-            self.entries += self.entries
+    /// Keeps what turns a word into its stem, if it fits into an entry.
+    mutating func add(_ edit: Stemmers.Edit, of key: Key, in language: Language) {
+        guard let suffix = Self.suffixes.firstIndex(of: edit.suffix) else { return }
+        if self.entries.isEmpty { self.entries = Array(repeating: Entry(), count: Self.minEntries) }
+        if self.entries[self.index(of: key)].word != key.bytes {
+            self.additionCount += 1
+            if 2 * self.additionCount > self.entries.count, self.sizeBytes < Self.maxBytes {
+                // An index gains one bit, so each word is found in one of the two halves.
+                self.entries += self.entries
+            }
+            self.entries[self.index(of: key)] = Entry(word: key.bytes)
         }
-        let suffix: UInt128 = stem[kept...].reduce(0) { $0 << 8 | UInt128($1) }
-        self.entries[self.index(of: key)] = (key << 8 | UInt128(kept)) << 16 | suffix
+        let code = UInt8((suffix + 1) << 4 | edit.droppedBytes)
+        self.entries[self.index(of: key)].edits[Int(language.rawValue)] = code
     }
 
-    private static func key(of word: [UInt8], in language: Language) -> UInt128? {
-        guard word.count <= Self.maxWordBytes else { return nil }
-        let bytes: UInt128 = word.reduce(0) { $0 << 8 | UInt128($1) }
-        return bytes << 8 | UInt128(language.rawValue)
-    }
-
-    private func index(of key: UInt128) -> Int {
-        let high = StableHash.mix(UInt64(truncatingIfNeeded: key >> 64))
-        let hash = StableHash.mix(high ^ UInt64(truncatingIfNeeded: key))
-        return Int(truncatingIfNeeded: hash) & (self.entries.count - 1)
-    }
+    private func index(of key: Key) -> Int { key.hash & (self.entries.count - 1) }
 }

@@ -13,14 +13,27 @@ struct Tokenizer: ~Copyable {
     /// It shares the tokenizer's buffer. Keeping it, or a slice of it, beyond the next call of
     /// `forms(of:)` therefore costs a copy of that buffer.
     struct Forms {
-        fileprivate let list: TermList
+        fileprivate let list: FormList
         fileprivate let indices: Range<Int>
 
-        var folded: ArraySlice<UInt8> { self.list[self.indices.lowerBound] }
+        var folded: ArraySlice<UInt8> { self.bytes(at: self.indices.lowerBound) }
         /// The English stem.
-        var term: ArraySlice<UInt8> { self.list[self.indices.lowerBound + 1] }
-        /// The stems in other languages, each after the raw value of its `Language`.
-        var stems: Slice<TermList> { self.list[self.indices.dropFirst(2)] }
+        var term: ArraySlice<UInt8> { self.bytes(at: self.indices.lowerBound + 1) }
+        /// The stems in other languages.
+        var stems: some Collection<Stem> {
+            self.indices.dropFirst(2).lazy.map {
+                Stem(language: self.list.forms[$0].language, bytes: self.bytes(at: $0))
+            }
+        }
+
+        private func bytes(at index: Int) -> ArraySlice<UInt8> {
+            self.list.bytes[self.list.forms[index].range]
+        }
+    }
+
+    struct Stem: Hashable {
+        let language: Language?
+        var bytes: ArraySlice<UInt8>
     }
 
     private enum Kind {
@@ -47,14 +60,11 @@ struct Tokenizer: ~Copyable {
     private let languages: [Language]
     let isBasic: Bool
     var stemmers = Stemmers()
-    /// The forms of the words so far, in the order of the properties of `Forms`.
-    private var list = TermList()
+    /// The forms of the words so far.
+    private(set) var list = FormList()
     /// Recent words by their hash, with their indices in `list`. Most words repeat, and folding
-    /// takes about 1 µs per byte. It is empty until the first call of `forms(of:)`.
+    /// takes about 1 µs per byte. It is empty until the first call of `listForms(of:)`.
     private var cache: [(range: Range<Int>, forms: Range<Int>)] = []
-    /// Buffers that every word reuses.
-    private var folded: [UInt8] = []
-    private var stem: [UInt8] = []
 
     /// - Parameters:
     ///   - languages: Those in which to stem words in Latin script, besides English.
@@ -68,87 +78,113 @@ struct Tokenizer: ~Copyable {
 
     /// Returns the next word, or `nil` at the end of the text, or once it has grown too much.
     mutating func next() -> Word? {
-        while self.offset < self.text.count, self.foldedBytesLeft > 0 {
-            let (start, first) = (self.offset, self.character(at: self.offset))
-            self.offset += first.width
+        var end = self.offset
+        defer { self.offset = end }
+        while end < self.text.count, self.foldedBytesLeft > 0 {
+            let (start, first) = (end, self.character(at: end))
+            end += first.width
             guard first.kind == .alphanumeric || first.kind == .ideograph else { continue }
             while true {
-                let (kind, width) = self.character(at: self.offset)
+                let (kind, width) = self.character(at: end)
                 if kind == .separator || kind == .ideograph { break }
                 if kind == .alphanumeric, first.kind == .ideograph { break }
-                self.offset += width
+                end += width
             }
-            return Word(range: start..<self.offset, isIdeograph: first.kind == .ideograph)
+            return Word(range: start..<end, isIdeograph: first.kind == .ideograph)
         }
         return nil
     }
 
-    /// Returns a word's forms, and whether it is known that an earlier call has returned them.
-    mutating func forms(of word: Word) -> (forms: Forms, isRepeated: Bool) {
-        if self.cache.isEmpty || self.list.count > Self.maxListedForms {
-            let count = min(self.text.count / 4 + 1, Self.maxCachedWords)
-            self.cache = Array(repeating: (0..<0, 0..<0), count: count)
-            self.list = TermList()
-        }
-        let bytes = self.text[word.range]
-        let index = Int(StableHash.of(bytes) % UInt64(self.cache.count))
-        let isRepeated = self.text[self.cache[index].range] == bytes
-        if !isRepeated {
-            let first = self.list.count
-            self.listForms(of: bytes)
-            self.cache[index] = (word.range, first..<self.list.count)
-        }
-        return (Forms(list: self.list, indices: self.cache[index].forms), isRepeated)
+    mutating func forms(of word: Word) -> Forms {
+        let indices = self.listForms(of: word).indices
+        return Forms(list: self.list, indices: indices)
     }
 
-    private mutating func listForms(of word: ArraySlice<UInt8>) {
-        let spelling = word.allSatisfy { $0 < 0x80 } ? nil : self.spelling(of: word)
-        self.folded.removeAll(keepingCapacity: true)
+    /// Returns where a word's forms are in `list` until the next call, and whether it is known that
+    /// an earlier call has returned them.
+    mutating func listForms(of word: Word) -> (indices: Range<Int>, isRepeated: Bool) {
+        if self.cache.isEmpty || self.list.forms.count > Self.maxListedForms {
+            let count = min(self.text.count / 4 + 1, Self.maxCachedWords)
+            self.cache = Array(repeating: (0..<0, 0..<0), count: count)
+            self.list = FormList()
+        }
+        let hash = self.text.span.extracting(word.range).withUnsafeBufferPointer {
+            StableHash.of($0)
+        }
+        let index = Int(hash % UInt64(self.cache.count))
+        let cached = self.cache[index]
+        if self.text.span.hasSameBytes(in: cached.range, and: word.range) {
+            return (cached.forms, true)
+        }
+        let first = self.list.forms.count
+        self.appendForms(of: word.range)
+        self.cache[index] = (word.range, first..<self.list.forms.count)
+        return (first..<self.list.forms.count, false)
+    }
+
+    private mutating func appendForms(of word: Range<Int>) {
+        let spelling = word.allSatisfy { self.text[$0] < 0x80 } ? nil : self.spelling(of: word)
+        let start = self.list.bytes.count
         if let spelling {
-            self.folded += FoldedName.withoutAccents(spelling)
+            self.list.bytes += FoldedName.withoutAccents(spelling)
         } else {
             // ASCII has only case to lose. Digits have this bit already.
-            for byte in word.prefix(Self.maxWordBytes) { self.folded.append(byte | 0x20) }
+            for offset in word.prefix(Self.maxWordBytes) {
+                self.list.bytes.append(self.text[offset] | 0x20)
+            }
         }
-        self.foldedBytesLeft -= self.folded.count
-        self.list.append(self.folded[...])
-        self.stemmers.stem(of: self.folded, in: .english, into: &self.stem)
-        self.list.append(self.stem[...])
-        let languages = self.isBasic ? [] : Language.applying(to: self.folded, in: self.languages)
+        let folded = start..<self.list.bytes.count
+        let initial = PlainText.scalar(at: start, in: self.list.bytes)
+        self.foldedBytesLeft -= folded.count
+        var (source, key) = (folded, StemCache.Key(self.list.bytes.span.extracting(folded)))
+        let term = self.list.stem(of: source, key, in: .english, using: &self.stemmers)
+        self.list.forms.append(FormList.Form(folded, in: nil))
+        self.list.forms.append(FormList.Form(term, in: .english))
+        let languages = self.isBasic ? [] : Language.applying(to: initial, in: self.languages)
         guard !languages.isEmpty else { return }
         // Fold only after stemming, because suffixes such as "ación" and "ый" need their accents.
-        let lowercase = spelling.map { FoldedName.normalized($0.lowercased()) } ?? self.folded
+        if let spelling {
+            source = self.list.append(FoldedName.normalized(spelling.lowercased()))
+            key = StemCache.Key(self.list.bytes.span.extracting(source))
+        }
         for language in languages {
-            self.stemmers.stem(of: lowercase, in: language, into: &self.stem)
+            var stem = self.list.stem(of: source, key, in: language, using: &self.stemmers)
+            let beginning = folded.prefix(stem.count)
             // Folding is slow, and mostly a stem is the beginning of a word without accents.
-            if !self.folded.starts(with: self.stem) {
-                self.stem = FoldedName.withoutAccents(String(repairing: self.stem))
+            if stem == beginning || self.list.bytes.span.hasSameBytes(in: stem, and: beginning) {
+                stem = beginning
+            } else {
+                let spelled = String(repairing: self.list.bytes[stem])
+                stem = self.list.append(FoldedName.withoutAccents(spelled))
             }
             // Turkish takes some words for nothing but suffixes.
-            let stem = self.stem.isEmpty ? self.folded : self.stem
-            self.list.append(stem[...], after: language.rawValue)
+            self.list.forms.append(FormList.Form(stem.isEmpty ? folded : stem, in: language))
         }
     }
 
     /// Returns the beginning of a word, without its invisible characters.
-    private func spelling(of word: ArraySlice<UInt8>) -> String {
-        var (visible, offset) = ([UInt8](), word.startIndex)
+    private func spelling(of word: Range<Int>) -> String {
+        var (visible, offset) = ([UInt8](), word.lowerBound)
         visible.reserveCapacity(Self.maxWordBytes)
-        while offset < word.endIndex, visible.count < Self.maxWordBytes {
+        while offset < word.upperBound, visible.count < Self.maxWordBytes {
             let (kind, width) = self.character(at: offset)
-            if kind != .invisible { visible += word[offset..<offset + width] }
+            if kind != .invisible { visible += self.text[offset..<offset + width] }
             offset += width
         }
         return String(repairing: visible)
     }
 
     @inline(__always) private func character(at offset: Int) -> (kind: Kind, width: Int) {
+        let byte = offset < self.text.count ? self.text[offset] : 0
+        guard byte < 0x80 else { return self.wideCharacter(at: offset) }
+        return ((byte | 0x20) &- 0x61 < 26 || byte &- 0x30 < 10 ? .alphanumeric : .separator, 1)
+    }
+
+    @inline(never) private func wideCharacter(at offset: Int) -> (kind: Kind, width: Int) {
         guard let scalar = PlainText.scalar(at: offset, in: self.text) else {
             return (.separator, 1)
         }
         switch scalar.value {
-        case 0x61...0x7a, 0x41...0x5a, 0x30...0x39: return (.alphanumeric, 1)
-        case 0..<0x80: return (.separator, 1)
         // Thai, Lao, Burmese and Khmer. Their marks stay with the character before them.
         case 0xe00...0xeff, 0x1000...0x109f, 0x1780...0x17ff:
             let kind = Self.kind(of: scalar)

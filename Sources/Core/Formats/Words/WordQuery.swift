@@ -25,7 +25,7 @@ public struct WordQuery: Sendable {
     public private(set) var alternatives: [[[UInt8]]] = []
     /// The bits of the words that have each English stem, and each of `Tokenizer.Forms.stems`.
     private var masks: [ArraySlice<UInt8>: UInt128] = [:]
-    private var stemMasks: [ArraySlice<UInt8>: UInt128] = [:]
+    private var stemMasks: [Tokenizer.Stem: UInt128] = [:]
     /// The folded words that match as beginnings.
     private var prefixes: [(bytes: [UInt8], bit: UInt128)] = []
     /// The bits of the phrases' first and last words.
@@ -61,12 +61,15 @@ public struct WordQuery: Sendable {
         let first = self.offsets.count
         var (next, ideograph) = (tokenizer.next(), [UInt8]?.none)
         while self.offsets.count < Self.maxWords, let word = next {
-            let (forms, bit) = (tokenizer.forms(of: word).forms, UInt128(1) << self.offsets.count)
+            let (forms, bit) = (tokenizer.forms(of: word), UInt128(1) << self.offsets.count)
             next = tokenizer.next()
             let isPrefix =
                 !isQuoted && next == nil && !word.isIdeograph && Words.canBePrefix(forms.folded)
             self.masks[Array(forms.term)[...], default: 0] |= bit
-            for stem in forms.stems { self.stemMasks[Array(stem)[...], default: 0] |= bit }
+            for var stem in forms.stems {
+                stem.bytes = Array(stem.bytes)[...]
+                self.stemMasks[stem, default: 0] |= bit
+            }
             if isPrefix { self.prefixes.append((Array(forms.folded), bit)) }
             self.offsets.append(self.offsets.count - first)
             for byte in forms.term.prefix(1) {
@@ -136,7 +139,7 @@ public struct WordQuery: Sendable {
         while let word = tokenizer.next(), word.range.lowerBound < end || missing != 0 {
             let start = word.range.lowerBound
             let mask =
-                self.initials[Int(text[start])] ? self.mask(of: tokenizer.forms(of: word).forms) : 0
+                self.initials[Int(text[start])] ? self.mask(of: tokenizer.forms(of: word)) : 0
             guard mask != 0 else {
                 state = 0
                 continue

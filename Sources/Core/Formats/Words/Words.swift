@@ -11,7 +11,8 @@
 public enum Words {
     /// The lengths of the indexed beginnings, in scalars. A search looks for the longest that its
     /// word has. All lengths would take twice the space, and shorter beginnings match too much.
-    private static let prefixLengths = [4, 6, 8, 11, 15]
+    /// Each length is the number of a bit.
+    private static let prefixLengths: UInt64 = 1 << 4 | 1 << 6 | 1 << 8 | 1 << 11 | 1 << 15
     /// Prose has about one term for so many bytes, and longer texts have fewer.
     private static let bytesPerTerm = 4
     private static let maxExpectedTerms = 16 << 10
@@ -37,34 +38,32 @@ public enum Words {
     /// `asPrefix`, a word that begins with it.
     static func alternatives(for forms: Tokenizer.Forms, asPrefix: Bool) -> [[UInt8]] {
         var terms = TermSet(expectedCount: forms.stems.count)
-        terms.insert(forms.term)
-        for stem in forms.stems { terms.insert(stem.dropFirst()) }
-        if asPrefix, let prefix = Self.longestPrefix(of: forms.folded) { terms.insert(prefix) }
+        let (term, folded) = (forms.term, forms.folded)
+        terms.insert(term.span)
+        for stem in forms.stems { terms.insert(stem.bytes.span) }
+        let sizes = asPrefix ? Self.prefixSizes(of: folded.span) : 0
+        if sizes != 0 {
+            terms.insert(folded.span.extracting(first: 63 - sizes.leadingZeroBitCount))
+        }
         return terms.terms.map { Array($0) }
     }
 
     /// Returns whether a folded word finds the words that begin with it. One with digits doesn't:
     /// "user1" isn't "user10", and the beginnings of the numbers in a log would fill its filter.
     static func canBePrefix(_ word: ArraySlice<UInt8>) -> Bool {
-        !word.contains(where: Self.isDigit) && Self.longestPrefix(of: word) != nil
+        !word.contains(where: Self.isDigit) && Self.prefixSizes(of: word.span) != 0
     }
 
-    private static func longestPrefix(of word: ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
-        var longest: ArraySlice<UInt8>?
-        Self.forEachPrefix(of: word) { longest = $0 }
-        return longest
-    }
-
-    private static func forEachPrefix(
-        of word: ArraySlice<UInt8>, _ body: (ArraySlice<UInt8>) -> Void
-    ) {
-        var length = 0
+    /// Returns a bit for the size in bytes of each indexed beginning, which is at most 60.
+    private static func prefixSizes(of word: Span<UInt8>) -> UInt64 {
+        var (sizes, lengths) = (UInt64(0), Self.prefixLengths)
         for end in word.indices {
             if Self.isDigit(word[end]) { break }
-            guard end + 1 == word.endIndex || !UTF8.isContinuation(word[end + 1]) else { continue }
-            length += 1
-            if Self.prefixLengths.contains(length) { body(word[...end]) }
+            guard end + 1 == word.count || !UTF8.isContinuation(word[end + 1]) else { continue }
+            lengths >>= 1
+            sizes |= (lengths & 1) &<< UInt64(end + 1)
         }
+        return sizes
     }
 
     private static func isDigit(_ byte: UInt8) -> Bool { byte &- UInt8(ascii: "0") < 10 }
@@ -75,21 +74,42 @@ public enum Words {
         // While `followsIdeograph`, `pair` is the term of the previous word.
         var (pair, followsIdeograph) = ([UInt8](), false)
         while let word = tokenizer.next() {
-            let (forms, isRepeated) = tokenizer.forms(of: word)
+            let (indices, isRepeated) = tokenizer.listForms(of: word)
             if !isRepeated {
-                terms.insert(forms.term)
-                if !word.isIdeograph, !tokenizer.isBasic {
-                    for stem in forms.stems { terms.insert(stem.dropFirst()) }
-                    Self.forEachPrefix(of: forms.folded) { terms.insert($0) }
-                }
+                let isBasic = word.isIdeograph || tokenizer.isBasic
+                Self.insert(formsAt: indices, in: tokenizer.list, isBasic: isBasic, into: &terms)
             }
             if word.isIdeograph {
-                pair += forms.term
-                if followsIdeograph { terms.insert(pair[...]) }
-                pair.removeFirst(pair.count - forms.term.count)
+                let term = tokenizer.list.forms[indices.lowerBound + 1].range
+                pair += tokenizer.list.bytes[term]
+                if followsIdeograph { terms.insert(pair.span) }
+                pair.removeFirst(pair.count - term.count)
             }
             followsIdeograph = word.isIdeograph
         }
         return terms.terms
+    }
+
+    /// Inserts a word's terms, or with `isBasic` only its English stem.
+    private static func insert(
+        formsAt indices: Range<Int>, in list: borrowing FormList, isBasic: Bool,
+        into terms: inout TermSet
+    ) {
+        let bytes = list.bytes.span
+        let folded = list.forms[indices.lowerBound].range
+        // A bit for the size of each beginning that is inserted. Most of a word's terms coincide,
+        // and this spares looking them up.
+        var inserted: UInt64 = 0
+        for index in (isBasic ? indices.prefix(2) : indices).dropFirst() {
+            let stem = list.forms[index].range
+            let bit: UInt64 = stem.lowerBound == folded.lowerBound ? 1 << stem.count : 0
+            if inserted & bit == 0 { terms.insert(bytes.extracting(stem)) }
+            inserted |= bit
+        }
+        var sizes = isBasic ? 0 : Self.prefixSizes(of: bytes.extracting(folded)) & ~inserted
+        while sizes != 0 {
+            terms.insert(bytes.extracting(folded.prefix(sizes.trailingZeroBitCount)))
+            sizes &= sizes - 1
+        }
     }
 }

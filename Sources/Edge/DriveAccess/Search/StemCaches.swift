@@ -28,14 +28,12 @@ package final class StemCaches: Sendable {
     /// Lends an owner's cache to `body`. Meanwhile, another thread would get an empty one.
     package func withCache<Value>(of owner: Owner, _ body: (inout StemCache) -> Value) -> Value {
         var cache = self.caches.withLock { caches -> StemCache in
-            guard let index = caches.lastIndex(where: { $0.owner == owner }) else {
-                return StemCache()
-            }
+            guard let index = Self.index(of: owner, in: caches) else { return StemCache() }
             return caches.remove(at: index).cache
         }
         let value = body(&cache)
         self.caches.withLock { caches in
-            if let index = caches.lastIndex(where: { $0.owner == owner }) {
+            if let index = Self.index(of: owner, in: caches) {
                 let other = caches.remove(at: index).cache
                 if other.sizeBytes > cache.sizeBytes { cache = other }
             }
@@ -43,5 +41,12 @@ package final class StemCaches: Sendable {
             caches.append((owner, cache))
         }
         return value
+    }
+
+    /// Goes by indices, since a closure over the elements would retain and release each cache.
+    private static func index(of owner: Owner, in caches: [(owner: Owner, cache: StemCache)])
+        -> Int?
+    {
+        caches.indices.last { caches[$0].owner == owner }
     }
 }

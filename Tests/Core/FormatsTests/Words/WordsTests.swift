@@ -3,6 +3,13 @@ import Primitives
 import Testing
 
 struct WordsTests {
+    /// A text with all languages. Many of its stems aren't beginnings of their words, and its last
+    /// words are just short enough for a `StemCache`, and too long.
+    private static let irregular = """
+        Happy dying hoping skies Koeln Schlueter neue Quelle Häusern chevaux heureuses canción \
+        kitabı leri ağacı házak almát книги ανθρώπων abcdefghijklmno internationalizations
+        """
+
     private func terms(in text: [UInt8]) -> [[UInt8]] {
         var stems = StemCache()
         return Words.terms(in: text, using: &stems).map { Array($0) }
@@ -28,16 +35,20 @@ struct WordsTests {
         let all = "die hausern haus hauser und der книги книг ข้ า ข้า ว าว user1234 user"
         #expect(Array(mixed.joined(separator: [32])) == Array(all.utf8))
         #expect(Words.basicTerms(in: Array("ข้าว".utf8)) == [Array("ข้าว".utf8)])
+        let irregular = self.terms(in: Array(Self.irregular.utf8))
+        #expect(irregular.count == 76)
+        #expect(StableHash.of(irregular.joined(separator: [32])) == 0x2a1b_91ed_441c_4fc0)
         #expect(StableHash.of(WordFilter(tokens: [1, 2], salt: 3).bytes) == 0x3d08_52e8_8089_9006)
     }
 
     @Test func `a cache of stems changes no term, and stops growing`() {
-        // The stems of "happy", "dying" and "koeln" aren't beginnings of these words.
-        let text = Array("Happy dying hoping Koeln Häusern kitabı книги abcdefghijklm x".utf8)
+        let text = Array(Self.irregular.utf8)
+        // The cache learns the stems of a word in one language after another.
+        let (english, german) = (text + " the and of".utf8, text + " die das und".utf8)
         let many = (0..<UInt64(20_000)).map { String(StableHash.mix($0) >> 24, radix: 36) }
         let long = Array(many.joined(separator: " ").utf8)
         var stems = StemCache()
-        for text in [text, text, long, long, text] {
+        for text in [english, german, text, text, english, long, long, text] {
             let terms: [[UInt8]] = Words.terms(in: text, using: &stems).map { Array($0) }
             let isSame = terms == self.terms(in: text) && Set(terms).count == terms.count
             #expect(isSame)
