@@ -85,13 +85,22 @@ static bool is(const char *format, const char *name) {
     return strcmp(format, name) == 0;
 }
 
-/// Loads what a format needs. Returns the `DecoderPackage` that is missing, or `NULL`.
-static const char *load_libraries(const char *format) {
+static bool is_jxl(struct bytes file) {
+    return file.count >= 8
+        && (!memcmp(file.start, "\377\n", 2) || !memcmp(file.start, "\0\0\0\14JXL ", 8));
+}
+
+/// Loads what a file needs. Returns the `DecoderPackage` that is missing, or `NULL`.
+static const char *load_libraries(const char *format, struct bytes file) {
     if (is(format, "raw") && !load_raw_library()) return "raw";
     if (is(format, "heif")) load_heif_plugins();
     // The sandbox allows neither generated code nor temporary files.
     setenv("VIPS_NOVECTOR", "1", 1);
     setenv("VIPS_DISC_THRESHOLD", "100g", 1);
+    // libvips loads all modules in its home, with dozens of libraries, though only these formats
+    // use one. For the others, it gets a home in which nobody can put a file.
+    if (!is(format, "heif") && !is(format, "pdf") && !is_jxl(file))
+        setenv("VIPSHOME", "/dev/null", 1);
     void *library = dlopen("libvips.so.42", RTLD_LAZY | RTLD_LOCAL);
     if (!(library VIPS_FUNCTIONS(RESOLVE)) || vips.init("holdfast") != 0) return "vips";
     size_t (*type_named)(const char *) = dlsym(library, "g_type_from_name");
@@ -305,11 +314,6 @@ static Image *decode_file(const char *format, struct bytes file, struct bytes lo
         is(format, "video") ? frame_color_space(log) : named_color_space(format, file));
 }
 
-static bool is_jxl(struct bytes file) {
-    return file.count >= 8
-        && (!memcmp(file.start, "\377\n", 2) || !memcmp(file.start, "\0\0\0\14JXL ", 8));
-}
-
 /// Returns the word for `refuse` after decoding has failed.
 static const char *failure_reason(const char *format, struct bytes file) {
     if (raw_lacked_memory()) return "memory";
@@ -351,7 +355,7 @@ enum status create_thumbnails(const char *format, int64_t size) {
         if (status != DONE) return status;
         fwrite(log.start, 1, log.count < max_tag_bytes ? log.count : max_tag_bytes, out);
     }
-    const char *missing = load_libraries(format);
+    const char *missing = load_libraries(format, input);
     // A PDF may use fonts that it doesn't contain.
     if (!enter_sandbox(is(format, "pdf") ? READ_SYSTEM_FILES : COMPUTE)) return UNSUPPORTED;
     if (!is(format, "pdf") && !is(format, "video")) describe_exif(input, out);
@@ -389,7 +393,8 @@ enum status render_page(int64_t number) {
     bool is_pdf = !is_tiff(file) && memmem(file.start, head, "%PDF", 4) != NULL;
     bool is_heif = head >= 8 && !memcmp((const char *)file.start + 4, "ftyp", 4);
     const char *format = is_pdf ? "pdf" : is_heif ? "heif" : "image";
-    if (load_libraries(format) != NULL || !enter_sandbox(is_pdf ? READ_SYSTEM_FILES : COMPUTE))
+    if (load_libraries(format, file) != NULL
+        || !enter_sandbox(is_pdf ? READ_SYSTEM_FILES : COMPUTE))
         return UNSUPPORTED;
     int index, count = count_pages(format, file, number, &index);
     char text[48] = "encrypted";
