@@ -77,6 +77,22 @@ import Testing
         }
     }
 
+    /// The process outlasts the leader's pause, so whichever comes second finds it running.
+    @Test(arguments: [false, true])
+    func `a request and background work decode a new image once`(isRequestLate: Bool) throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let machine = ben.testbed[0]
+            machine.durations.isolated = .seconds(4)
+            let id = try await ben.create("ben/a.gif", "GIF89a")
+            if isRequestLate { try await ben.eventually { machine.isolatedCount > 0 } }
+            for size in ["small", "medium", "large"] {
+                try await ben.expect(200, "GET files/\(id)/thumbnail?size=\(size)")
+            }
+            try await Self.drain("ben", ben)
+            expectEqual(machine.isolatedCount, 1)
+        }
+    }
+
     @Test func `a drive doesn't wait for the backlog of another`() throws {
         try APIClient.run(nodeCount: 1) { ada, ben in
             _ = try await Self.upload(20, to: "ben", ben)

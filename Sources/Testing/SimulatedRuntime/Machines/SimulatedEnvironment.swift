@@ -141,6 +141,7 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
         do {
             while let piece = try await work.nextInput() { input += piece }
         } catch { return .unavailable }
+        self.node.isolatedCount += 1
         // A PDF has one page, whose image is the file.
         if work.arguments.contains("page") {
             return .done(records: [Array("1".utf8)] + (work.arguments.last == "0" ? [] : [input]))

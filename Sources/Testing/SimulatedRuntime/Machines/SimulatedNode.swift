@@ -22,6 +22,8 @@ package final class SimulatedNode: @unchecked Sendable {
     package var durations = WorkDurations()
     /// Whether the machine has what its sandboxed processes need.
     package var hasTools = true
+    /// How many sandboxed processes the machine has started.
+    package internal(set) var isolatedCount = 0
 
     /// Whether the machine has power, which it lacks between `powerCut` and `restart`.
     package private(set) var hasPower = true
