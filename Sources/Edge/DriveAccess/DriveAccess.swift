@@ -276,7 +276,9 @@ package final class DriveAccess: Sendable {
         let size = upload.declared.sizeBytes
         let isInline = size.map { $0 <= self.objects.bodies.inlineBytes } ?? false
         let largeBytes: UInt64 = upload.isUnderWay ? Self.largeUploadBytes : 256 << 10
-        let isTrusted = isOwn && size ?? 0 < largeBytes && upload.conflictPath == nil
+        // A read-only session's refused bodies would use up its user's `UploadVolume`.
+        let mayWrite = isOwn && upload.subject.scope?.role != .viewer
+        let isTrusted = mayWrite && size ?? 0 < largeBytes && upload.conflictPath == nil
         if !isTrusted, !isInline { try await self.preflight(for: &upload, deadline: deadline) }
         let permission =
             isOwn || isInline

@@ -95,6 +95,17 @@ extension APIClient {
         }
     }
 
+    @Test func `a read-only session's upload reaches no store`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            let reader = try await ben.signIn(["scope": ["role": "viewer"]])
+            let before = ben.total(Self.hashed)
+            for path in ["content/ben/a", "/dav/ben/a"] {
+                try await reader.expect(403, "PUT \(path)", body: bytes(20_000))
+            }
+            expectEqual(ben.total(Self.hashed), before)
+        }
+    }
+
     @Test func `a node sends itself no call for a query`() throws {
         try APIClient.run(nodeCount: 1) { _, ben in
             try await ben.expect(201, "PUT content/ben/a", body: [1])
