@@ -36,6 +36,9 @@ struct SmallUpload {
         if case .tags(let tags)? = rest.match, tags.count == 1, self.expect(tags[0]) {
             rest.match = nil
         } else if rest.noneMatch == .any {
+            // A script may offer all its files like this each night. Their refused bodies would use
+            // up the drive's limit for discarded uploads.
+            guard size <= DAVRequest.maxBodyBytes else { return nil }
             (self.precondition, rest.noneMatch) = (.absent, nil)
         }
         guard rest.isEmpty else { return nil }

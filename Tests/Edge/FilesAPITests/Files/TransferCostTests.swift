@@ -106,6 +106,18 @@ extension APIClient {
         }
     }
 
+    @Test func `a large file that is offered again reaches no store`() throws {
+        try APIClient.run(nodeCount: 1) { _, ben in
+            for (status, seed) in [(201, UInt64(1)), (412, 2)] {
+                let before = ben.total("holdfast_store_chunks_stored_total")
+                try await ben.expect(
+                    status, "PUT /dav/ben/a.bin", body: bytes(300_000, seed),
+                    headers: ["If-None-Match": "*"])
+                expectEqual(ben.total("holdfast_store_chunks_stored_total") > before, status == 201)
+            }
+        }
+    }
+
     @Test func `a node sends itself no call for a query`() throws {
         try APIClient.run(nodeCount: 1) { _, ben in
             try await ben.expect(201, "PUT content/ben/a", body: [1])
