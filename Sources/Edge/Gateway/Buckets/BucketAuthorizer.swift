@@ -262,7 +262,7 @@ package struct BucketAuthorizer: Sendable {
             let query = UserSessionQuery(token, in: user.slot)
             let found = try await metadata.query(query, deadline: deadline).found
             let now = self.access.metadata.cluster.clock.time
-            if found?.actsAsAdministrator(at: now) == true { return }
+            if found?.session.isRecentlyAuthenticated(at: now) == true { return }
             refusal = .reauthenticationRequired
         }
         if try await metadata.query(BucketQuery(name), deadline: deadline).found != nil {
