@@ -12,6 +12,9 @@ import Primitives
 /// gives the precise error, or shows that the file may be stored after all, as when a desktop
 /// client repeats an upload.
 struct SmallUpload {
+    /// The largest body that is stored without a lookup if it has `If-None-Match: *`.
+    private static let maxOfferedBytes: UInt64 = 256 << 10
+
     /// Whether the body needs no store. Others are sent only to the user's own drive like this,
     /// since a refused one takes space until it is collected.
     let isInline: Bool
@@ -38,7 +41,7 @@ struct SmallUpload {
         } else if rest.noneMatch == .any {
             // A script may offer all its files like this each night. Their refused bodies would use
             // up the drive's limit for discarded uploads.
-            guard size <= DAVRequest.maxBodyBytes else { return nil }
+            guard size <= Self.maxOfferedBytes else { return nil }
             (self.precondition, rest.noneMatch) = (.absent, nil)
         }
         guard rest.isEmpty else { return nil }
