@@ -111,7 +111,7 @@ struct FencingScenarioTests {
                 func follow() async -> FollowResponse? {
                     do throws(CallError) {
                         return try await process.client.follow(
-                            Self.group, after: .zero, at: own,
+                            Self.group, after: .zero, at: own, on: meta.loop,
                             deadline: process.environment.now + .seconds(5))
                     } catch { return nil }
                 }
