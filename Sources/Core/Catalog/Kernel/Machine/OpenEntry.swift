@@ -34,7 +34,7 @@ public final class OpenEntry {
     private var ownerships: [Slot: SlotOwnership] = [:]
     /// What the areas have cached, at most one of each type.
     private var caches: [any EntryCache] = []
-    private let writes: EntryWrites
+    private let overlay: OverlayReader
     private var base: Savepoint
 
     struct Output {
@@ -80,8 +80,8 @@ public final class OpenEntry {
         self.base = base
         self.ordinal = base.ordinal
         self.output = base.output
-        self.writes = EntryWrites(over: base.written ?? base.store)
-        self.meter = MeteredReader(over: self.writes)
+        self.overlay = OverlayReader(over: base.written ?? base.store)
+        self.meter = MeteredReader(over: self.overlay)
         self.view = CatalogView(self.meter)
     }
 
@@ -221,7 +221,7 @@ public final class OpenEntry {
     /// Whether resumable work may take another step. Deletion and expiry stop when this is false
     /// and continue in a later command, so they never exceed the row budget or an entry's size.
     var hasSpareRows: Bool {
-        let writtenBytes = self.writes.sizeBytes + (self.base.written?.sizeBytes ?? 0)
+        let writtenBytes = self.overlay.sizeBytes + (self.base.written?.sizeBytes ?? 0)
         return self.budgetRows - CatalogLimits.rowsPerResumableStep < self.meter.remainingRows
             && writtenBytes < CatalogLimits.entryBytes / 2
     }
@@ -244,7 +244,7 @@ public final class OpenEntry {
         try self.flush()
         var savepoint = self.base
         savepoint.written = self.base.written ?? OverlayReader(over: self.base.store)
-        savepoint.written?.append(self.writes.batch)
+        savepoint.written?.append(self.overlay.pending)
         savepoint.ordinal = self.ordinal
         savepoint.output = self.output
         return savepoint
@@ -256,8 +256,8 @@ public final class OpenEntry {
     func finish() throws(StoreError) -> Evaluation {
         try self.flush()
         var earlier = self.base.written?.pending
-        earlier?.append(self.writes.batch)
-        let batch = earlier ?? self.writes.batch
+        earlier?.append(self.overlay.pending)
+        let batch = earlier ?? self.overlay.pending
         let entry = RowEntry(time: self.now, batch: batch, invalidations: self.output.invalidations)
         return Evaluation(
             entry: entry, payload: entry.payload, results: self.output.results,
@@ -335,8 +335,12 @@ public final class OpenEntry {
     }
 
     private func write(_ change: (inout WriteBatch) -> Void) {
-        let keyBytes = self.writes.add(change)
-        if keyBytes > WriteBatch.maxKeyBytes { self.rejectRow(.invalidRow) }
+        var batch = WriteBatch()
+        change(&batch)
+        if batch.changes.contains(where: { $0.longestKeyBytes > WriteBatch.maxKeyBytes }) {
+            self.rejectRow(.invalidRow)
+        }
+        self.overlay.append(batch)
         self.meter.remainingRows -= 1
     }
 
