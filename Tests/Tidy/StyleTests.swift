@@ -74,6 +74,8 @@ let bans: [Ban] = [
         allowedIn: [
             "Sources/Edge/Gateway/APIExchange+Origin.swift",
             "Sources/Edge/EdgeNode/CacheNodeGate.swift",
+            // It only tells requests apart, and an edge has one public URL.
+            "Sources/Edge/Gateway/Leases/SessionKey.swift",
         ]),
     Ban(
         pattern: #"(Refusal|DAVProblem)\(\.(forbidden|unauthorized|wrongSignature)"#

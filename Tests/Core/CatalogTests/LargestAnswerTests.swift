@@ -47,6 +47,23 @@ private final class LargestAnswers {
         #expect(isCut && (1_000...Self.maxPageBytes).contains(sizeBytes), "\(Q.self): \(sizeBytes)")
     }
 
+    /// Checks S3's listing of a drive, which skips repeated rows, on files with the longest keys.
+    func paths() throws {
+        let world = try DriveWorld()
+        func long(_ number: Int) -> ItemName {
+            name(LargestRows.text(CatalogLimits.itemNameBytes.upperBound, number))
+        }
+        let folders = (0..<3).map(long)
+        try world.change(world.makeFolder(ItemPath(folders), createsParents: true))
+        for numbers in stride(from: 1_000, through: 2_000, by: 50).map({ $0..<$0 + 50 }) {
+            try world.group.apply(
+                numbers.map { world.group.command(world.put(ItemPath(folders + [long($0)]))) })
+        }
+        let (page, sizeBytes) = try self.query(
+            PathsQuery(ListObjects(bucket: world.drive), for: ada), copies: nil, in: world.group)
+        #expect(page.hasMore && (500_000...Self.maxPageBytes).contains(sizeBytes), "\(sizeBytes)")
+    }
+
     /// Checks a list without pages, which can have at most `limit` elements.
     func list<Q: Query>(
         _ query: Q, limit: Int, in group: CatalogGroup? = nil, count: (Q.Answer) -> Int?
@@ -145,8 +162,7 @@ private final class LargestAnswers {
         let item = DriveItem(file.start, in: drive)
         let wanted = Array(repeating: ContentsQuery.File(file.start), count: ContentsQuery.maxFiles)
         try self.page(ContentsQuery(wanted, in: drive, for: ada)) { $0.files.count < wanted.count }
-        try self.page(
-            PathsQuery(ListObjects(bucket: drive), for: ada), copies: 6, hasMore: \.hasMore)
+        try self.paths()
         try self.page(TrashQuery(of: drive, for: ada), hasMore: \.hasMore)
         try self.page(
             FileVersionsQuery(of: file, in: drive, for: ada, includesReaders: true),

@@ -123,9 +123,14 @@ import Testing
     @Test func `a patch can't build on a text that is withheld for its scan`() throws {
         try APIClient.run(nodeCount: 1) { _, ben in
             _ = try await SimulatedClamd(in: ben.testbed)
-            let (_, url, link, first) = try await Self.start("old", ben)
+            try await ben.create("ben/probe.txt")
+            try await ben.eventually {
+                try await ben.get("files?path=ben/probe.txt").json["scan"]?["verdict"] == "clean"
+            }
+            let (file, url, link, first) = try await Self.start("old", ben)
             let etag = try await ben.saveText(200, "HANG", "HANG", at: link, over: first, id: 2)
                 .string("etag")
+            try await ben.expect(403, "GET files/\(file)/text")
             try await Edit(of: "HANG").send(409, to: url, over: etag, id: 3, by: ben)
                 .hasCode("base-gone")
             try await ben.saveText(200, "whole", at: url, over: etag, id: 3)

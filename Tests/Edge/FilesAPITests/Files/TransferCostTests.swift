@@ -124,7 +124,7 @@ extension APIClient {
             let metrics = [Self.queries, "holdfast_peer_calls_total"]
             let before = metrics.map { ben.total($0) }
             for _ in 0..<50 {
-                try await ben.get("content/ben/a")
+                try await ben.get("files?path=ben/a")
                 try await ben.get("files?path=ben&children=10")
             }
             let costs = zip(metrics, before).map { ben.total($0) - $1 }

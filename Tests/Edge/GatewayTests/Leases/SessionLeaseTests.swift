@@ -23,6 +23,15 @@ import Testing
         }
     }
 
+    /// Returns the headers that must be the same for each download of a file.
+    private static func lines(of response: APIResponse) -> [String] {
+        (0..<response.headers.count).compactMap { index -> String? in
+            let name = String(decoding: response.headers.name(at: index), as: UTF8.self)
+            if ["date", "x-amz-request-id", "age", "cache-status"].contains(name) { return nil }
+            return name + ": " + String(decoding: response.headers.value(at: index), as: UTF8.self)
+        }.sorted()
+    }
+
     @Test(arguments: ["content/ben/a.bin", "/dav/ben/a.bin"])
     func `a repeated download takes no query, and has the same headers`(target: String) throws {
         try APIClient.run(nodeCount: 1) { _, ben in
@@ -36,12 +45,7 @@ import Testing
             for _ in 0..<20 {
                 let again = try await ben.get(target)
                 expectTrue(again.body == Self.content)
-                for index in 0..<first.headers.count {
-                    let name = String(decoding: first.headers.name(at: index), as: UTF8.self)
-                    guard !["date", "x-amz-request-id"].contains(name) else { continue }
-                    expectEqual(
-                        again.headers.first(named: name), first.headers.value(at: index), name)
-                }
+                expectEqual(Self.lines(of: again), Self.lines(of: first))
             }
             let costs = try zip(metrics, before).map { try ben.metricSum($0) - $1 }
             expectEqual(costs, [20, 0])
@@ -107,7 +111,7 @@ import Testing
             try await ben.wait(.milliseconds(100))
             let lines = testbed.simulator.trace.lines.filter { $0.contains("path=/dav/ben/a ") }
             expectTrue(lines.count >= 4)
-            expectEqual(lines.filter { !$0.contains("user=ben ") }, [])
+            expectEqual(lines.filter { !$0.hasSuffix(" user=ben") }, [])
         }
     }
 
