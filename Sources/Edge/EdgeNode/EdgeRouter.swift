@@ -153,7 +153,8 @@ final class EdgeRouter: HTTPResponder {
         // CORS rules and share links may need a call to a group.
         guard let key = requestClass.leaseKey, requestClass.credential != .shareLink,
             HotPath.accepts(request), !request.head.headers.contains("origin"),
-            !requestClass.exposesSecret(request),
+            // A session's key says how the request came, and `route` has let such a request in.
+            requestClass.sessionKey != nil || !requestClass.exposesSecret(request),
             let hit = self.leases.find(key, for: request, at: began), self.leases.isCurrent(hit),
             let body = self.hot.slices.hotBytes(of: hit.content),
             let head = self.hot.head(
