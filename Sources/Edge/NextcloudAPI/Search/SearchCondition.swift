@@ -170,19 +170,19 @@ package indirect enum SearchCondition: Equatable {
     ) -> Preselection {
         // Clamping keeps an open bound from overflowing.
         let seconds = literal.number.map { min(max($0, 0), 1 << 40) }
-        switch (property, comparison) {
-        case ("displayname", .like), ("displayname", .equal):
+        switch property {
+        case "displayname" where [.like, .equal].contains(comparison):
             return Preselection(namePart: literal.longestPart)
-        case ("getcontenttype", .like), ("getcontenttype", .equal):
+        case "getcontenttype" where [.like, .equal].contains(comparison):
             let known: [ItemType] = [.image, .video, .audio]
             let family = known.first { literal.folded.starts(with: "\($0)/".utf8) }
             return Preselection(mediaFamilies: family.map { [$0] })
-        case ("getlastmodified", .less), ("getlastmodified", .lessOrEqual):
+        case "getlastmodified" where [.less, .lessOrEqual].contains(comparison):
             // Items are compared in whole seconds, so `lte 10` also matches one modified at 10.9,
             // and the bound must be 11.
             return Preselection(
                 modifiedBefore: seconds.map { Timestamp(milliseconds: ($0 + 1) * 1_000) })
-        case ("getlastmodified", .greater), ("getlastmodified", .greaterOrEqual):
+        case "getlastmodified" where [.greater, .greaterOrEqual].contains(comparison):
             guard let seconds, seconds > 0 else { return Preselection() }
             return Preselection(modifiedSince: Timestamp(milliseconds: seconds * 1_000))
         default: return Preselection()
