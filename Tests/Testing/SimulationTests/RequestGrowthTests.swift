@@ -66,8 +66,13 @@ import Testing
         from small: CostRun.Measurement, to large: CostRun.Measurement, _ rowsPerCall: [String: Int]
     ) -> String? {
         // Background work isn't awaited, so it falls on different requests in the two runs.
-        let before = small.cost.filter { !$0.key.hasSuffix(CostMeter.background) }
-        let after = large.cost.filter { !$0.key.hasSuffix(CostMeter.background) }
+        // An edge reports the files that it has indexed in the name of their owner.
+        func isOwn(_ kind: String) -> Bool {
+            !kind.hasSuffix(CostMeter.background) && kind != "ReportWork"
+        }
+        let (before, after) = (
+            small.cost.filter { isOwn($0.key) }, large.cost.filter { isOwn($0.key) }
+        )
         let kinds = RequestCostTests.growth(from: before, to: after, rowsPerCall: rowsPerCall)
         guard !kinds.isEmpty else { return nil }
 
