@@ -96,6 +96,10 @@ package struct NodeOptions: Sendable {
     package var rowCacheBytes: Int { self.memory[.databaseCache] / 16 }
     package var searchIndexBytes: Int { self.memory[.searchIndexes] }
 
+    /// How many bytes of chunks may wait for a disk. All that the node's own edge has admitted must
+    /// fit, or uploads that arrive faster than the disk writes would be refused instead of slowed.
+    package var storeQueueBytes: Int { max(64 << 20, self.access.intakeBudgetBytes / 3 * 4) }
+
     /// Sets the most that each part may use. They are rarely full, and `MemoryWatch` gives whatever
     /// they leave to the slice cache.
     private mutating func divideMemory() {

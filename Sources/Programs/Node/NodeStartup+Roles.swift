@@ -81,8 +81,9 @@ extension NodeStartup {
     func openStore(clock: ClockView, isAfterDiskFailure: Bool) async throws -> DiskSet? {
         guard self.configuration.roles.contains(.store) else { return nil }
         let store = ChunkStoreSettings(
-            directory: self.options.dataDirectory, reserveBytes: self.options.reserveBytes,
-            segmentBytes: self.options.segmentBytes, bypassesPageCache: isAfterDiskFailure)
+            directory: self.options.dataDirectory, intakeBudgetBytes: self.options.storeQueueBytes,
+            reserveBytes: self.options.reserveBytes, segmentBytes: self.options.segmentBytes,
+            bypassesPageCache: isAfterDiskFailure)
         let settings = DiskSet.Settings(
             store: store, firstDisks: self.options.disks,
             absenceTimeout: self.options.placement.storeTimeout)

@@ -123,6 +123,7 @@ import Testing
             """)
         #expect(options.access.headCacheBytes == 128 << 20)
         #expect(options.access.intakeBudgetBytes == 192 << 20)
+        #expect(options.storeQueueBytes == 256 << 20)
         #expect(options.access.boundedAge == .seconds(3))
         #expect(options.access.maxBodyBytes == 8 << 20)
         #expect(options.edge.domains == ["files.example.com", "s3.example.com"])
