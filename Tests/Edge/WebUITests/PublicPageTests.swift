@@ -62,11 +62,17 @@ import Testing
         }
     }
 
+    /// Gets a conversion. The simulator kills one converter in sixteen, which is answered with 503.
+    private static func converted(_ target: String, _ ben: APIClient) async throws -> APIResponse {
+        try await ben.eventually { try await ben.request("GET \(target)").status.rawValue != 503 }
+        return try await ben.get(target)
+    }
+
     /// The simulated conversion puts "%PDF " before the file.
     @Test func `an office file is served as a PDF, except under a download limit`() throws {
         try ShareLinkFixture.run { ben, _, visitor, _ in
             let id = try await ben.create("ben/a.docx", "words")
-            let whole = try await ben.get("files/\(id)/pages/all")
+            let whole = try await Self.converted("files/\(id)/pages/all", ben)
             expectEqual(whole.text, "%PDF words")
             expectEqual(whole.requiredHeader("content-type"), "application/pdf")
             expectEqual(whole.requiredHeader("cache-control"), "private, no-cache")
@@ -86,8 +92,8 @@ import Testing
         try ShareLinkFixture.run { ben, _, visitor, _ in
             let id = try await ben.create("ben/a.xlsx", "cells")
             // A file that has its PDF already gets a grid too.
-            try await ben.expect(200, "GET files/\(id)/pages/all")
-            let grid = try await ben.get("files/\(id)/pages/grid")
+            _ = try await Self.converted("files/\(id)/pages/all", ben)
+            let grid = try await Self.converted("files/\(id)/pages/grid", ben)
             expectEqual(grid.text, "grid cells")
             expectEqual(grid.requiredHeader("content-type"), "application/json")
             expectEqual(grid.requiredHeader("cache-control"), "private, no-cache")
