@@ -87,7 +87,7 @@ import Testing
     private static func contention(_ row: Row, _ users: Users) async throws -> Contention {
         let (upload, victim) = ("PUT content/\(users.greedy.name)/stalled", users.victim)
         switch row {
-        case .commands: return try await users.refusedMoves(locks: 2, batches: 28, of: 64)
+        case .commands: return try await users.refusedMoves(locks: 2, batches: 60, of: 64)
         case .queries: return try await users.catchingUp(changes: 10, devices: 56)
         case .searches: return try await users.searches(24, files: 10)
         case .thumbnails:
