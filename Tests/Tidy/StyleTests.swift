@@ -119,6 +119,8 @@ let bans: [Ban] = [
             "Sources/Edge/Gateway/Leases/ReuseKey.swift", "Sources/Core/Formats/XMLElement.swift",
             "Sources/Core/Formats/Words/TermList.swift",
             "Sources/Runtime/IORuntime/Tenants/Tenant.swift",
+            "Sources/Edge/ObjectAccess/Write/UploadMeter.swift",
+            "Sources/Core/Catalog/Drives/DriveRows.swift",
         ]),
     Ban(
         pattern: #"\b(UTF(8|16|32)|ASCII)\.self|UnicodeScalarView|unicodeScalars(\.append| \+=)"#
