@@ -39,7 +39,7 @@ def test_every_way_to_change_an_object_sends_a_signed_record(tmp_path):
         cluster.admin("config", "set", "bucket_events", "targets=app http://other.example/(encrypted)", fails=True)
         cluster.configure("bucket_events", targets=f"app http://{receiver.address}/(encrypted)")
         subprocess.run([PROGRAM, "key", "rotate-master", cluster.directory / "node-1/identity"], check=True, timeout=60)
-        wait_for("the old key is retired", lambda: "retired, may be dropped" in cluster.admin("status"), seconds=60)
+        wait_for("the old key is retired", lambda: "retired, may be dropped" in cluster.status(), seconds=60)
         administrator.send("PATCH", "config/bucket_events", {"targets": ""}, status=403)
 
         s3, photo = connect(cluster), {"Bucket": "photos", "Key": "a/red flower+.jpg"}

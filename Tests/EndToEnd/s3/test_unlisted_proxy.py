@@ -15,7 +15,7 @@ def test_a_forwarded_address_matches_every_deny_and_no_allow(tmp_path):
         s3, url = connect(cluster), f"{cluster.url()}/site/a"
         s3.create_bucket(Bucket="site")
         s3.put_object(Bucket="site", Key="a", Body=b"a")
-        assert "proxy_unlisted" not in cluster.admin("status")
+        assert "proxy_unlisted" not in cluster.status()
         [allow] = json.loads(public_policy("site"))["Statement"]
         local, other = {"aws:SourceIp": "127.0.0.0/8"}, {"aws:SourceIp": "203.0.113.0/24"}
         for statements in ([allow | {"Condition": {"IpAddress": local}}], [allow | {"Condition": {"NotIpAddress": other}}],

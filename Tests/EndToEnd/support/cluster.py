@@ -219,6 +219,12 @@ class Cluster:
         assert (result.returncode != 0) == fails, result
         return result.stderr if fails else result.stdout.strip()
 
+    def status(self):
+        """Returns what `status` prints, even if it fails: a new node is degraded until it has counted its copies."""
+        result = subprocess.run([PROGRAM, "status", "--dir", self.directory], capture_output=True, text=True, timeout=180)
+        assert "nodes responding" in result.stdout, result
+        return result.stdout
+
     def configure(self, section, **values):
         """Changes a section of the configuration. Edges may use the old values for five more seconds."""
         secret = next((name for name in values if name.endswith(("password", "secret"))
