@@ -20,10 +20,11 @@ from file_workloads import LISTED_BYTES, checked  # noqa: E402
 
 # The most mallocs and sleeps for one operation of a release build. Lower a bound when its count falls.
 BOUNDS = {
-    "upload 9 KB, 16 at a time": {"mallocs": 950, "sleeps": 15},
-    "upload 9 KB, alone": {"sleeps": 36},
-    "a file in a listing of 600, 16 at a time": {"mallocs": 14, "sleeps": 130 / 600},
-    "repeated download of 9 KB, 16 at a time": {"mallocs": 100, "sleeps": 0.5},
+    "upload 9 KB, 16 at a time": {"mallocs": 650, "sleeps": 13},
+    "upload 9 KB, alone": {"sleeps": 25},
+    # The node is faster than its client, so it may wait for each request.
+    "repeated download of 9 KB, 16 at a time": {"mallocs": 20, "sleeps": 1.2},
+    "a file in a listing of 600, 16 at a time": {"mallocs": 12, "sleeps": 8 / 600},
 }
 USERS, SMALL_BYTES, LISTED_FILES = 32, 9_000, 600
 # Timers, compactions and the filling of caches only add to a count, so the lowest of these rounds is taken.
