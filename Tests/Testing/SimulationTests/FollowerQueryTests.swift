@@ -188,7 +188,7 @@ private struct ThreeReplicas {
             for machine in others { world.testbed.cluster.restart(machine) }
             try await world.put(size: 100)
 
-            // The query is the first thing that the follower does, before it hears of a leader.
+            // The follower gets the query before any message from a leader.
             async let first = world.sizeOnceAvailable()
             try await world.wait(.milliseconds(1))
             world.follower.resume()

@@ -3,7 +3,7 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// Copies files, or their old versions, to another drive, whose key encrypts them anew.
+/// Copies files, or their old versions, to another drive, and re-encrypts them with its key.
 ///
 /// Every such copy goes this way, and a single file is a batch of one. The files of a batch share
 /// their queries, the check of their readers, and the commit. Each is stored by an ordinary
