@@ -1,15 +1,19 @@
 import SwiftSyntax
 
-/// The source text of a type's encoder and decoder. `@Wire` describes the format.
+/// The source text of a type's encoder, decoder and `measure(into:)`. `@Wire` describes the format.
 ///
 /// Collections and optionals are recognized by their spelling and unrolled into plain statements,
 /// which need no generic code at run time.
 struct CodecSource {
-    private static let integers = [8, 16, 32, 64].flatMap { ["UInt\($0)", "Int\($0)"] }
+    private static let integerBytes = [
+        "UInt8": 1, "Int8": 1, "UInt16": 2, "Int16": 2, "UInt32": 4, "Int32": 4, "UInt64": 8,
+        "Int64": 8,
+    ]
 
     private let typeName: String
     private var writes: [String] = []
     private var reads: [String] = []
+    private var measures: [String] = []
     /// The current field's name as a string literal, and the limits that it has yet to use.
     private var field = ""
     private var limits: [String] = []
@@ -20,6 +24,7 @@ struct CodecSource {
         [
             ["public func encode(into writer: inout ByteWriter) {"] + self.writes,
             ["public init(from reader: inout ByteReader) throws(FormatError) {"] + self.reads,
+            ["public func measure(into tally: inout WireTally) {"] + self.measures,
         ].map { $0.joined(separator: "\n") + "\n}" }
     }
 
@@ -27,7 +32,13 @@ struct CodecSource {
         "throw FormatError.invalid(field: \"\(self.typeName)\", offset: reader.offset)"
     }
 
-    mutating func require(_ condition: String) {
+    /// Adds a rule for the whole value, which may assume that each field is within its limits.
+    mutating func addRule(_ condition: String) {
+        self.require(condition)
+        self.measures.append("if tally.isValid { tally.require(\(condition)) }")
+    }
+
+    private mutating func require(_ condition: String) {
         self.reads.append("guard \(condition) else { \(self.invalid) }")
     }
 
@@ -67,6 +78,8 @@ struct CodecSource {
         }
         self.add("case .\(name)\(list { "let \($0.name)" }):", "case \(tag):")
         self.writes.append("writer.write(\(tag) as UInt8)")
+        // The size of a fixed field doesn't depend on its value, which must not look unused.
+        self.measures += [Self.measure(bytes: 1)] + fields.map { "_ = \($0.name)" }
         let required = fields.isEmpty ? 0 : self.addCount(fields, of: "")
         for (index, field) in fields.enumerated() {
             let declared = "\(field.name): \(field.type.trimmed)"
@@ -85,13 +98,17 @@ struct CodecSource {
     private mutating func addCount(_ fields: [StoredField], of owner: String) -> Int {
         let required = (fields.lastIndex { $0.defaultValue == nil } ?? -1) + 1
         let read = "try reader.readFieldCount(\(required), to: \(fields.count))"
-        self.add(
-            "let count: UInt8", required < fields.count ? "let count = \(read)" : "_ = \(read)")
+        guard required < fields.count else {
+            self.add("writer.write(\(required) as UInt8)", "_ = \(read)", Self.measure(bytes: 1))
+            return required
+        }
         let branches = fields.indices[required...].reversed().map {
             "if \(fields[$0].differs(owner + fields[$0].name)) { count = \($0 + 1) } else"
         }
-        self.writes += (branches.isEmpty ? ["do"] : branches) + ["{ count = \(required) }"]
-        self.writes.append("writer.write(count)")
+        let count = (["let count: UInt8"] + branches + ["{ count = \(required) }\n"])
+            .joined(separator: "\n")
+        self.add(
+            count + "writer.write(count)", "let count = \(read)", count + Self.measure(bytes: 1))
         return required
     }
 
@@ -118,16 +135,11 @@ struct CodecSource {
         if let wrapped = type.as(OptionalTypeSyntax.self)?.wrappedType {
             self.add(
                 "if let \(name) = \(value) {\nwriter.write(true)",
-                "var \(name): \(text) = nil\nif try reader.readBool(field: \(self.field)) {")
+                "var \(name): \(text) = nil\nif try reader.readBool(field: \(self.field)) {",
+                "\(Self.measure(bytes: 1))\nif let \(name) = \(value) {\n_ = \(name)")
             let inner = try self.addValue(name, wrapped, mayLimitInteger: mayLimitInteger)
-            self.add("} else { writer.write(false) }", "\(name) = .some(\(inner))\n}")
-        } else if text == "[UInt8]" {
-            let read = "try [UInt8](reader.readRaw(\(try self.count())))"
-            self.add("writer.writeBytes(\(value))", "let \(name) = \(read)")
-        } else if text == "String" {
-            let read = "try reader.readUTF8(\(try self.count()), field: \(self.field))"
-            self.add("writer.writeString(\(value))", "let \(name) = \(read)")
-        } else if let element = type.as(ArrayTypeSyntax.self)?.element {
+            self.add("} else { writer.write(false) }", "\(name) = .some(\(inner))\n}", "}")
+        } else if let element = type.as(ArrayTypeSyntax.self)?.element, text != "[UInt8]" {
             try self.openLoop(over: value, into: name, text)
             let inner = try self.addValue(name, element)
             self.add("}", "\(name).append(\(inner))\n}")
@@ -140,46 +152,89 @@ struct CodecSource {
             self.reads.append("\(name)Last = \(key)")
             let inner = try self.addValue("\(name).value", pair.value)
             self.add("}", "\(name)[\(key)] = \(inner)\n}")
-        } else if text == "Int" {
+        } else {
+            try self.addLeaf(value, text, into: name, mayLimitInteger: mayLimitInteger)
+        }
+        return name
+    }
+
+    /// Adds the statements for a value that isn't unrolled.
+    private mutating func addLeaf(
+        _ value: String, _ type: String, into name: String, mayLimitInteger: Bool
+    ) throws {
+        if type == "[UInt8]" {
+            let limit = try self.takeLimit()
             self.add(
-                "writer.write(UInt32(clamping: \(value)))", "let \(name) = try \(try self.count())")
-        } else if text == "Bool" {
+                "writer.writeBytes(\(value))",
+                "let \(name) = try [UInt8](reader.readRaw(\(self.count(limit))))",
+                "tally.add(length: \(value).count, limit: \(limit))")
+        } else if type == "String" {
+            let limit = try self.takeLimit()
             self.add(
-                "writer.write(\(value))", "let \(name) = try reader.readBool(field: \(self.field))")
-        } else if Self.integers.contains(text) {
-            self.add("writer.write(\(value))", "let \(name) = try reader.read(\(text).self)")
+                "writer.writeString(\(value))",
+                "let \(name) = try reader.readUTF8(\(self.count(limit)), field: \(self.field))",
+                "tally.add(length: \(value).utf8.count, limit: \(limit))")
+        } else if type == "Int" {
+            let limit = try self.takeLimit()
+            self.add(
+                "writer.write(UInt32(clamping: \(value)))",
+                "let \(name) = try \(self.count(limit))",
+                "tally.add(count: \(value), limit: \(limit))")
+        } else if type == "Bool" {
+            self.add(
+                "writer.write(\(value))", "let \(name) = try reader.readBool(field: \(self.field))",
+                Self.measure(bytes: 1))
+        } else if let bytes = Self.integerBytes[type] {
+            self.add(
+                "writer.write(\(value))", "let \(name) = try reader.read(\(type).self)",
+                Self.measure(bytes: bytes))
             if mayLimitInteger, let limit = self.limits.popLast() {
                 self.reads.append(
                     "try reader.check(\(name), field: \(self.field), limit: \(limit))")
+                self.measures.append("tally.require(\(value), limit: \(limit))")
             }
         } else {
-            self.add("\(value).encode(into: &writer)", "let \(name) = try \(text)(from: &reader)")
+            self.add(
+                "\(value).encode(into: &writer)", "let \(name) = try \(type)(from: &reader)",
+                "\(value).measure(into: &tally)")
         }
-        return name
     }
 
     private mutating func openLoop(
         over value: String, _ order: String = "", into name: String, _ type: String
     ) throws {
+        let limit = try self.takeLimit()
         self.add(
             "writer.write(UInt32(\(value).count))\nfor \(name) in \(value)\(order) {",
             """
-            let \(name)Count = try \(try self.count())
+            let \(name)Count = try \(self.count(limit))
             var \(name) = \(type)()
             if \(name)Count > 0 {
                 \(name).reserveCapacity(Swift.min(\(name)Count, reader.remaining))
             }
             for _ in 0..<\(name)Count {
+            """,
+            """
+            tally.add(count: \(value).count, limit: \(limit))
+            for \(name) in \(value) {
+            _ = \(name)
             """)
     }
 
-    /// Uses up a limit, and returns an expression that reads a number within it.
-    private mutating func count() throws -> String {
+    /// Uses up the current field's next limit.
+    private mutating func takeLimit() throws -> String {
         guard !self.limits.isEmpty else {
             throw ExpansionError("\(self.field) needs a @Limit for each String, Int and collection")
         }
-        return "reader.readCount(field: \(self.field), limit: \(self.limits.removeFirst()))"
+        return self.limits.removeFirst()
     }
+
+    /// Returns an expression that reads a number within a limit.
+    private func count(_ limit: String) -> String {
+        "reader.readCount(field: \(self.field), limit: \(limit))"
+    }
+
+    private static func measure(bytes: Int) -> String { "tally.add(bytes: \(bytes))" }
 
     private func checkLimitsAreUsed() throws {
         guard self.limits.isEmpty else {
@@ -187,8 +242,10 @@ struct CodecSource {
         }
     }
 
-    private mutating func add(_ write: String, _ read: String) {
+    /// Adds a statement to each method. Measuring has the encoder's control flow.
+    private mutating func add(_ write: String, _ read: String, _ measure: String? = nil) {
         self.writes.append(write)
         self.reads.append(read)
+        self.measures.append(measure ?? write)
     }
 }

@@ -58,7 +58,7 @@ struct DerivingMacro: MemberMacro {
             }
         }
         let names = variables.map { $0.bindings.first?.pattern.trimmedDescription }
-        if names.contains("isWellFormed") { codec.require("self.isWellFormed") }
+        if names.contains("isWellFormed") { codec.addRule("self.isWellFormed") }
         return (texts + codec.methods).map { "\(raw: $0)" }
     }
 

@@ -13,7 +13,7 @@ import Primitives
 /// A field is a `WireMessage`, a fixed-width integer, an `Int` below 2³² that isn't negative, a
 /// `Bool`, a `String`, or an optional, array or dictionary of these. If the type has a property
 /// `isWellFormed`, decoding fails unless it is true.
-@attached(member, names: named(init), named(encode(into:)))
+@attached(member, names: named(init), named(encode(into:)), named(measure(into:)))
 public macro Wire() = #externalMacro(module: "Macros", type: "DerivingMacro")
 
 /// Bounds what is decoded, by a maximum or a closed range.

@@ -7,6 +7,12 @@ extension WireMessage where Self: RawRepresentable, RawValue: FixedWidthInteger 
     public func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
 
     @inlinable
+    public func measure(into tally: inout WireTally) {
+        tally.add(bytes: RawValue.bitWidth / 8)
+        tally.require(Self(rawValue: self.rawValue) != nil)
+    }
+
+    @inlinable
     public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let value = Self(rawValue: try reader.read()) else {
@@ -23,16 +29,31 @@ extension Partition: WireMessage {}
 extension Slot: WireMessage {}
 
 extension LogIndex: WireMessage {
+    public func measure(into tally: inout WireTally) {
+        tally.add(bytes: 8)
+        tally.require(self.rawValue < ByteReader.counterLimit)
+    }
+
     public init(from reader: inout ByteReader) throws(FormatError) {
         self = try reader.readIndex()
     }
 }
 
 extension Term: WireMessage {
+    public func measure(into tally: inout WireTally) {
+        tally.add(bytes: 8)
+        tally.require(self.rawValue < ByteReader.counterLimit)
+    }
+
     public init(from reader: inout ByteReader) throws(FormatError) { self = try reader.readTerm() }
 }
 
 extension NodeRoles: WireMessage {
+    public func measure(into tally: inout WireTally) {
+        tally.add(bytes: 1)
+        tally.require(self.isValid)
+    }
+
     public init(from reader: inout ByteReader) throws(FormatError) {
         self.init(rawValue: try reader.read())
         guard self.isValid else { throw .invalid(field: "roles", offset: reader.offset - 1) }
@@ -42,6 +63,9 @@ extension NodeRoles: WireMessage {
 extension Timestamp: WireMessage {
     @inlinable
     public func encode(into writer: inout ByteWriter) { writer.write(self.milliseconds) }
+
+    @inlinable
+    public func measure(into tally: inout WireTally) { tally.add(bytes: 8) }
 
     @inlinable
     public init(from reader: inout ByteReader) throws(FormatError) {
@@ -54,6 +78,12 @@ extension Duration: WireMessage {
     @inlinable
     public func encode(into writer: inout ByteWriter) {
         writer.write(max(0, self.wholeNanoseconds))
+    }
+
+    @inlinable
+    public func measure(into tally: inout WireTally) {
+        tally.add(bytes: 8)
+        tally.require(self >= .zero && self == .nanoseconds(self.wholeNanoseconds))
     }
 
     @inlinable
@@ -72,6 +102,9 @@ extension ChunkName: WireMessage {
         writer.write(self.high)
         writer.write(self.low)
     }
+
+    @inlinable
+    public func measure(into tally: inout WireTally) { tally.add(bytes: 16) }
 
     @inlinable
     public init(from reader: inout ByteReader) throws(FormatError) {

@@ -11,6 +11,8 @@ import Primitives
 public protocol WireMessage: Sendable {
     func encode(into writer: inout ByteWriter)
     init(from reader: inout ByteReader) throws(FormatError)
+    /// Adds the size of the encoding, and whether it would be decoded.
+    func measure(into tally: inout WireTally)
 }
 
 extension WireMessage {
@@ -20,6 +22,18 @@ extension WireMessage {
         var writer = ByteWriter(capacity: 128)
         self.encode(into: &writer)
         return writer.bytes
+    }
+
+    /// The size of `encoded`, or `nil` if that wouldn't decode to this message.
+    public var checkedSize: Int? {
+        var tally = WireTally()
+        self.measure(into: &tally)
+        return tally.isValid ? tally.sizeBytes : nil
+    }
+
+    /// Runs a handwritten codec. A type that is common in requests does better by hand too.
+    public func measure(into tally: inout WireTally) {
+        tally.add(encoding: self.encode, decoding: Self.init(from:))
     }
 
     /// Decodes a message.

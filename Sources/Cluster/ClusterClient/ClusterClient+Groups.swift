@@ -148,7 +148,7 @@ extension ClusterClient {
         _ command: CatalogCommand, in group: GroupID, deadline: Instant, check: CommandGuard? = nil
     ) async throws(ClusterError) -> Decision {
         try await self.checkVersion(allows: command.operation, in: group, by: deadline)
-        let commands = [command.encoded]
+        let commands = [ProposedCommand(command)]
         func request(timeouts: Int) async throws(ClusterError) -> ProposeRequest {
             try await check?()
             return ProposeRequest(

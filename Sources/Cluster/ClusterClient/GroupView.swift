@@ -153,6 +153,10 @@ import Wire
 extension Family {
     fileprivate func encode(into writer: inout ByteWriter) { writer.write(UInt8(self.index)) }
 
+    fileprivate func measure(into tally: inout WireTally) {
+        tally.add(encoding: self.encode, decoding: Self.init(from:))
+    }
+
     fileprivate init(from reader: inout ByteReader) throws(FormatError) {
         let index = Int(try reader.read(UInt8.self))
         try reader.check(index, field: "family", limit: CatalogFamilies.all.count - 1)
@@ -164,6 +168,10 @@ extension KeyValue {
     fileprivate func encode(into writer: inout ByteWriter) {
         writer.writeBytes(self.key)
         writer.writeBytes(self.value)
+    }
+
+    fileprivate func measure(into tally: inout WireTally) {
+        tally.add(encoding: self.encode, decoding: Self.init(from:))
     }
 
     fileprivate init(from reader: inout ByteReader) throws(FormatError) {

@@ -32,12 +32,8 @@ extension LeaderCall {
     /// Content of this size fits into a call, with its other fields and its tenant.
     static var maxLocalBytes: Int { PeerLimits.headLimitBytes - (8 << 10) }
 
-    /// Whether another node would accept the call. It may have a client's values, and only decoders
-    /// check limits, so this encodes and decodes it.
-    var isDecodable: Bool {
-        let bytes = self.encoded
-        return bytes.count <= Self.maxLocalBytes && (try? Self(decoding: bytes)) != nil
-    }
+    /// Whether another node would accept the call, which may have a client's values.
+    package var isWithinLimits: Bool { self.checkedSize.map { $0 <= Self.maxLocalBytes } ?? false }
 
     package func matches(_ answer: Answer) -> Bool { true }
 

@@ -77,16 +77,14 @@ package enum MetaCallRefusal {
     package static let notForwarded: UInt16 = 0x0154
 }
 
-/// Asks a group's leader to propose commands. They travel encoded, so that the leader decodes them
-/// outside its event loop.
+/// Asks a group's leader to propose commands.
 @Wire package struct ProposeRequest: LeaderCall {
     package typealias Answer = AppliedCommands
     package static let kind = MetaCallKind.propose
 
     package static let maxCommands = 1024
     package let group: GroupID
-    /// Encoded `CatalogCommand`s.
-    @Limit(Self.maxCommands, PeerLimits.bodyLimitBytes) package let commands: [[UInt8]]
+    @Limit(Self.maxCommands) package let commands: [ProposedCommand]
     /// See `CommandDeadline`.
     package private(set) var deadline: Timestamp?
 
@@ -95,14 +93,9 @@ package enum MetaCallRefusal {
     package func answer(
         from replicas: any LocalReplicas, by deadline: Instant
     ) async throws(CallError) -> ProposeResponse? {
-        let sizeBytes = self.commands.reduce(0) { $0 + $1.count }
         // Orphans need a witness first, and only a call can be left behind while it waits for one.
-        let needsWitness = self.commands.contains {
-            CatalogCommand.peek($0).tag == MarkChunksForDeletion.rules.tag
-        }
-        guard self.commands.count <= Self.maxCommands, sizeBytes <= Self.maxLocalBytes,
-            !needsWitness
-        else { return nil }
+        let needsWitness = self.commands.contains { $0.tag == MarkChunksForDeletion.rules.tag }
+        guard self.isWithinLimits, !needsWitness else { return nil }
         return try await replicas.answer(self, by: deadline)
     }
 }

@@ -17,7 +17,7 @@ import Wire
     package func answer(
         from replicas: any LocalReplicas, by deadline: Instant
     ) async throws(CallError) -> LeaderResponse<Answer>? {
-        self.isDecodable ? try await replicas.answer(self, by: deadline) : nil
+        self.isWithinLimits ? try await replicas.answer(self, by: deadline) : nil
     }
 }
 
@@ -98,6 +98,11 @@ extension SigV4Scope {
         writer.writeString(self.region)
     }
 
+    fileprivate func measure(into tally: inout WireTally) {
+        tally.add(length: self.day.utf8.count, limit: 8)
+        tally.add(length: self.region.utf8.count, limit: 64)
+    }
+
     fileprivate init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             day: try reader.readString(field: "day", limit: 8),
@@ -107,6 +112,10 @@ extension SigV4Scope {
 
 extension SigV4SigningKey {
     fileprivate func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
+
+    fileprivate func measure(into tally: inout WireTally) {
+        tally.add(encoding: self.encode, decoding: Self.init(from:))
+    }
 
     fileprivate init(from reader: inout ByteReader) throws(FormatError) {
         self.init(derived: Array(try reader.readRaw(32)))

@@ -43,6 +43,6 @@ import Wire
     package func answer(
         from replicas: any LocalReplicas, by deadline: Instant
     ) async throws(CallError) -> LeaderResponse<Answer>? {
-        self.isDecodable ? try await replicas.answer(self, by: deadline) : nil
+        self.isWithinLimits ? try await replicas.answer(self, by: deadline) : nil
     }
 }

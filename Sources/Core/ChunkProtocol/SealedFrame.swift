@@ -1,4 +1,5 @@
 import Primitives
+import Wire
 
 /// The length and checksum of an encrypted frame. Stores have no keys, so they verify frames by
 /// checksum.
@@ -23,6 +24,11 @@ import Primitives
     public func encode(into writer: inout ByteWriter) {
         writer.write(self.checksum)
         writer.write(self.sealedBytes)
+    }
+
+    public func measure(into tally: inout WireTally) {
+        tally.add(bytes: 8)
+        tally.require(self.sealedBytes, limit: Self.lengths)
     }
 
     public init(from reader: inout ByteReader) throws(FormatError) {

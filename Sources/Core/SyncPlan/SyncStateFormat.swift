@@ -197,6 +197,10 @@ extension SyncRules {
         writer.writeArray(self.excludedPaths) { $0.writeString($1) }
     }
 
+    fileprivate func measure(into tally: inout WireTally) {
+        tally.add(encoding: self.encode, decoding: Self.init(from:))
+    }
+
     fileprivate init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             patterns: Array(try reader.readBytes()),

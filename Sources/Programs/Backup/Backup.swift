@@ -92,6 +92,10 @@ import Wire
 extension MasterKeyRing {
     fileprivate func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
 
+    fileprivate func measure(into tally: inout WireTally) {
+        tally.add(encoding: self.encode, decoding: Self.init(from:))
+    }
+
     fileprivate init(from reader: inout ByteReader) throws(FormatError) {
         let text = try reader.readString(field: "master keys", limit: 4096)
         do { self = try MasterKeyRing(text: text) } catch {

@@ -19,7 +19,7 @@ extension SimulatedCluster {
         else { return nil }
         let command = CatalogCommand(operation)
         let answer: ProposeResponse?? = await self.run(on: machine) {
-            await meta.propose(ProposeRequest(group: group, commands: [command.encoded]))
+            await meta.propose(ProposeRequest(group: group, [command]))
         }
         return (answer ?? nil)?.outcome(of: C.self)
     }

@@ -62,7 +62,10 @@ struct MessageCodec {
 
     private static func message<Message: WireMessage>(_ type: Message.Type) -> Self {
         Self(name: Self.name(of: type)) { reader throws(FormatError) in
-            try Message(from: &reader).encoded
+            let message = try Message(from: &reader)
+            let bytes = message.encoded
+            if message.checkedSize != bytes.count { holdfast_fuzz_fail("measures another size") }
+            return bytes
         }
     }
 

@@ -52,6 +52,7 @@ struct DerivedCodecTests {
             node: NodeID(1), name: "abc", tags: ["", "éé"], notes: [2: [1], 1: []], weight: 9,
             quota: .some(nil))
         #expect(try After(decoding: full.encoded) == full)
+        #expect(full.checkedSize == full.encoded.count)
         for end in full.encoded.indices {
             #expect(throws: FormatError.self) { try After(decoding: full.encoded[..<end]) }
         }
@@ -72,6 +73,9 @@ struct DerivedCodecTests {
             var value = self.plain
             change(&value)
             #expect(throws: FormatError.self, "\(value)") { try After(decoding: value.encoded) }
+            #expect(value.checkedSize == nil, "\(value)")
         }
+        let before = Before(on: NodeID(1), name: "a")
+        for count in [-1, 11] { #expect(Change.set(before, count: count).checkedSize == nil) }
     }
 }

@@ -213,7 +213,7 @@ final class FakeCluster: Peers {
             switch request.kind {
             case MetaCallKind.propose:
                 let propose = try ProposeRequest.read(request).call
-                return (propose.group, try propose.commands.first.map(CatalogCommand.decode))
+                return (propose.group, propose.commands.first?.command)
             case MetaCallKind.query: return (try QueryRequest.read(request).call.group, nil)
             case MetaCallKind.bucketKey:
                 return (try BucketKeyRequest.read(request).call.group, nil)
@@ -239,7 +239,7 @@ final class FakeCluster: Peers {
                     return PeerResponse(head: ProposeResponse.refused(refusal).encoded)
                 }
                 let propose = try ProposeRequest.read(request).call
-                let (index, results) = self.apply(propose.commands, in: group)
+                let (index, results) = self.apply(propose.commands.map(\.bytes), in: group)
                 return PeerResponse(
                     head: LeaderResponse.answer(AppliedCommands(at: index, results: results))
                         .encoded)
@@ -271,12 +271,6 @@ final class FakeCluster: Peers {
                 return PeerResponse(head: answer.encoded)
             }
         } catch { brokenInvariant("a store of memory does not fail: \(error)") }
-    }
-}
-
-extension CatalogCommand {
-    static func decode(_ bytes: [UInt8]) throws(FormatError) -> CatalogCommand {
-        try CatalogCommand(decoding: bytes)
     }
 }
 

@@ -44,10 +44,10 @@ import Wire
     }
 
     static let samples: [Sample] = [
-        Sample("propose", ProposeRequest(group: GroupID(2), commands: [[1, 2], []])),
+        Sample("propose", ProposeRequest(group: GroupID(2), encoded: [[1, 2], []])),
         Sample(
             "propose with a deadline",
-            ProposeRequest(group: GroupID(2), commands: [], deadline: Timestamp(milliseconds: 5))),
+            ProposeRequest(group: GroupID(2), encoded: [], deadline: Timestamp(milliseconds: 5))),
         Sample(
             "applied",
             LeaderResponse.answer(
@@ -158,7 +158,7 @@ import Wire
     @Test func `more commands than a proposal holds are refused`() {
         let limit = ProposeRequest.maxCommands
         let request = ProposeRequest(
-            group: GroupID(1), commands: Array(repeating: [], count: limit + 1))
+            group: GroupID(1), encoded: Array(repeating: [], count: limit + 1))
         #expect(throws: FormatError.tooLarge(field: "commands", size: limit + 1, limit: limit)) {
             try ProposeRequest(decoding: request.encoded)
         }

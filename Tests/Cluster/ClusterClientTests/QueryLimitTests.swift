@@ -4,7 +4,7 @@ import Primitives
 import Testing
 import Wire
 
-/// A node checks some of its own queries without encoding them, and must agree with the decoder.
+/// A node checks its own requests without encoding them, and must agree with the decoder.
 @Suite struct QueryLimitTests {
     private let user: UserName
 
@@ -38,15 +38,16 @@ import Wire
         self.expect(excess == 0, ItemQuery(path, in: drive, for: self.user))
     }
 
-    /// If this fails, check the new field's limit in `QueryRequest.isWithinLimits`, and above.
-    @Test func `the checked types have no further fields`() {
-        let item = DriveItem(.root, in: self.user.drive)
-        let values: [Any] = [
-            ItemQuery(ItemPath(), in: item.drive, for: self.user),
-            ItemWatchQuery(item, for: self.user), ItemPath(), Subject(self.user),
-            RequestOrigin(address: "", label: ""), AccessScope(.viewer),
-            Membership(.viewer, in: self.user),
-        ]
-        #expect(values.map { Mirror(reflecting: $0).children.count } == [5, 2, 3, 9, 2, 2, 2])
+    @Test func `a command beyond its limits gets the result that another node would give`() {
+        for count in [1, 100_000] {
+            let only = Array(repeating: UInt64(7), count: count)
+            let command = CatalogCommand(
+                identity: nil,
+                RevokeClaims(of: self.user, in: self.user.drive, keeping: nil, only: only))
+            let proposed = ProposedCommand(command)
+            #expect(proposed.command == CatalogCommand(reading: command.encoded[...]))
+            #expect((proposed.command == command) == (count == 1))
+            #expect(proposed.sizeBytes == command.encoded.count)
+        }
     }
 }

@@ -32,7 +32,7 @@ final class MetaWorld: Sendable {
         func propose(_ operation: AnyCommand) async -> Bool {
             let commands = [CatalogCommand(operation: operation).encoded]
             let reply = await self.meta.propose(
-                ProposeRequest(group: GroupID(1), commands: commands))
+                ProposeRequest(group: GroupID(1), encoded: commands))
             return reply?.results != nil
         }
     }

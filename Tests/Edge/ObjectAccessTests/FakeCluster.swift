@@ -281,7 +281,7 @@ extension FakeCluster {
 
     private func propose(_ request: ProposeRequest) throws -> PeerResponse {
         var results: [CommandResult] = []
-        for bytes in request.commands {
+        for bytes in request.commands.map(\.bytes) {
             let command = try CatalogCommand(decoding: bytes)
             if command.operation.command is CompleteUpload, self.isFullOnCompletion {
                 return PeerResponse(head: ProposeResponse.refused(.diskFull).encoded)

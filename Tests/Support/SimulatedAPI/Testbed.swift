@@ -143,7 +143,7 @@ package struct Testbed: Sendable {
         let meta = try #require(self.cluster.node(on: machine)?.meta)
         let command = CatalogCommand(operation: operation).encoded
         let reply = await self.cluster.run(on: machine) {
-            await meta.propose(ProposeRequest(group: group, commands: [command]))
+            await meta.propose(ProposeRequest(group: group, encoded: [command]))
         }
         guard let result = (reply ?? nil)?.results?.first else {
             throw Timeout(reason: "\(operation) was not applied")

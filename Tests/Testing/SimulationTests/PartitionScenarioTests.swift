@@ -258,7 +258,7 @@ struct PartitionScenarioTests {
             }
             func proposal(_ command: some Command) -> PeerRequest {
                 let request = ProposeRequest(
-                    group: .system, commands: [CatalogCommand(command).encoded])
+                    group: .system, encoded: [CatalogCommand(command).encoded])
                 return PeerRequest(kind: MetaCallKind.propose, head: request.encoded)
             }
             func wrap(_ request: PeerRequest, _ kind: UInt16, _ node: NodeID) -> PeerRequest {

@@ -193,7 +193,7 @@ extension Testbed {
         let set = SetGroupTable(expected: table.version - 1, table: table)
         let answer: ProposeResponse?? = await self.cluster.run(on: leader) {
             await meta.propose(
-                ProposeRequest(group: .system, commands: [CatalogCommand(set).encoded]))
+                ProposeRequest(group: .system, encoded: [CatalogCommand(set).encoded]))
         }
         guard
             (answer ?? nil)?.results == [

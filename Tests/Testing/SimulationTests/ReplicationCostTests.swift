@@ -166,7 +166,7 @@ import Wire
             let edge = try #require(testbed.cluster.node(on: testbed.others(than: leader)[0]))
             let heavy = ProposeRequest(
                 group: try #require(edge.cluster.group(owning: delete.bucket.slot)),
-                commands: Array(repeating: CatalogCommand(delete).encoded, count: 500))
+                encoded: Array(repeating: CatalogCommand(delete).encoded, count: 500))
             let (eve, waiting) = (TenantContext(.user("eve")), Box(40))
             for _ in 0..<40 {
                 meta.loop.spawn(for: eve) {

@@ -37,7 +37,7 @@ import Wire
     }
 
     private static func proposal(_ command: [UInt8], in group: GroupID) -> PeerRequest {
-        let request = ProposeRequest(group: group, commands: [command])
+        let request = ProposeRequest(group: group, encoded: [command])
         return PeerRequest(kind: MetaCallKind.propose, head: request.encoded)
     }
 

@@ -205,7 +205,7 @@ package struct LeaderContext: Sendable {
     {
         if !isUrgent, await self.meta.mustPostponeOwnCommands(in: self.group) { return nil }
         let request = ProposeRequest(
-            group: self.group, commands: commands.map { CatalogCommand(operation: $0).encoded })
+            group: self.group, commands.map { CatalogCommand(operation: $0) })
         guard let results = await self.meta.propose(request)?.results,
             results.count == commands.count
         else { return nil }

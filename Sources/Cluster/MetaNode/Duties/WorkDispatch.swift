@@ -84,7 +84,7 @@ struct WorkDispatch: LeaderDuty {
         to proposals: [ProposeRequest], in group: GroupID, _ reports: DutyReports
     ) {
         let hasReport = proposals.contains { proposal in
-            proposal.commands.contains { CatalogCommand.peek($0).tag == ReportWork.rules.tag }
+            proposal.commands.contains { $0.tag == ReportWork.rules.tag }
         }
         if hasReport { reports.workReported.withLock { $0[group] }?.send(()) }
     }

@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import IORuntime
 import Synchronization
 
@@ -26,10 +27,10 @@ package final class CostProbe: Sendable {
         self.observer.load()?.report(.query(query), TenantContext.current.tenant, rows)
     }
 
-    func proposed(_ commands: [[UInt8]], for tenant: Tenant, rows: ArraySlice<Int>) {
+    func proposed(_ commands: [ProposedCommand], for tenant: Tenant, rows: ArraySlice<Int>) {
         guard let observer = self.observer.load() else { return }
         for (command, rows) in zip(commands, rows) {
-            observer.report(.command(tag: CatalogCommand.peek(command).tag), tenant, rows)
+            observer.report(.command(tag: command.tag), tenant, rows)
         }
     }
 }

@@ -30,7 +30,7 @@ final class Evaluator {
         /// `nil` once it has been answered.
         var reply: ProposalReply?
 
-        var sizeBytes: Int { self.request.commands.reduce(0) { $0 + $1.count } }
+        var sizeBytes: Int { self.request.commands.reduce(0) { $0 + $1.sizeBytes } }
 
         mutating func refuse(_ refusal: GroupRefusal) { self.reply.take()?.send(.refused(refusal)) }
     }
@@ -245,7 +245,7 @@ final class Evaluator {
                     let reader = try overlay.reader(
                         of: state.cachedRows, after: unapplied, evaluations: state.evaluations)
                     let evaluation = try state.catalog.evaluate(
-                        requests.map { $0.commands.map { CatalogCommand(reading: $0[...]) } },
+                        requests.map { $0.commands.map(\.command) },
                         at: position.index, clock: clock, history: history,
                         maxRows: maxRows, reading: reader)
                     state.evaluations.add(evaluation, at: position.index)

@@ -149,7 +149,8 @@ extension MetaNode {
         guard let group = proposals.first?.call.group,
             proposals.allSatisfy({ $0.call.group == group })
         else { throw FormatError.invalid(field: "group", offset: 0) }
-        for command in proposals.lazy.flatMap(\.call.commands) {
+        let commands = proposals.flatMap { $0.call.commands.map(\.bytes) }
+        for command in commands {
             guard try CallTable.allows(command: command, from: caller) else {
                 throw CallFailure(.forbidden(to: caller))
             }
@@ -159,8 +160,7 @@ extension MetaNode {
             }
         }
         do {
-            try await OrphanWitness.confirm(
-                proposals.lazy.flatMap(\.call.commands), in: group, on: self)
+            try await OrphanWitness.confirm(commands, in: group, on: self)
         } catch let refusal as GroupRefusal {
             return proposals.map { _ in ProposeResponse.refused(refusal).encoded }
         }
@@ -198,7 +198,7 @@ extension MetaNode {
             return .propose(
                 zip(requests, replies).map { request, reply in
                     let isUrgent = request.call.commands.allSatisfy {
-                        CommandTable.urgentTags.contains(CatalogCommand.peek($0).tag)
+                        CommandTable.urgentTags.contains($0.tag)
                     }
                     return Evaluator.Proposal(
                         request: request.call, requestID: requestID, tenant: request.tenant,
@@ -233,7 +233,7 @@ extension MetaNode {
         _ command: C, in group: GroupID, isUrgent: Bool = false
     ) async -> C.Outcome? {
         if !isUrgent, await self.mustPostponeOwnCommands(in: group) { return nil }
-        let request = ProposeRequest(group: group, commands: [CatalogCommand(command).encoded])
+        let request = ProposeRequest(group: group, [CatalogCommand(command)])
         return await self.propose(request)?.outcome(of: C.self)
     }
 

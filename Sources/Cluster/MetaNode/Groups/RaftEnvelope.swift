@@ -84,6 +84,10 @@ extension RaftMessage {
 extension Instant {
     fileprivate func encode(into writer: inout ByteWriter) { writer.write(self.nanoseconds) }
 
+    fileprivate func measure(into tally: inout WireTally) {
+        tally.add(bytes: 8)
+    }
+
     fileprivate init(from reader: inout ByteReader) throws(FormatError) {
         self.init(nanoseconds: try reader.read())
     }

@@ -167,9 +167,9 @@ final class DiskWatch {
     /// Returns whether a proposal grows the state. It decodes the commands, so it is called only
     /// when space is low.
     private static func grows(_ proposal: ProposeRequest, in state: GroupState?) -> Bool {
-        proposal.commands.contains { bytes in
+        proposal.commands.contains { command in
             do {
-                let operation = try CatalogCommand(decoding: bytes).operation
+                let operation = try CatalogCommand(decoding: command.bytes).operation
                 guard let delete = operation.command as? DeleteObject else {
                     return operation.grows
                 }

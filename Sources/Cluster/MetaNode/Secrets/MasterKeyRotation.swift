@@ -95,17 +95,17 @@ struct MasterKeyRotation: Sendable {
     /// nodes have those, and the others would report a former key as missing.
     private func activate(_ key: MasterKeyID, after keys: MasterKeys, skipping: [MasterKeyID]) async
     {
-        var commands = [CatalogCommand(keys.rotation(to: key)).encoded]
+        var commands = [CatalogCommand(keys.rotation(to: key))]
         if !skipping.isEmpty {
             guard let (needed, version) = await self.neededKeys(keys) else { return }
             let unused = skipping.filter { !needed.contains($0) }
-            commands = [CatalogCommand(keys.rotation(to: key, skipping: unused)).encoded]
+            commands = [CatalogCommand(keys.rotation(to: key, skipping: unused))]
             commands += unused.map {
-                CatalogCommand(RetireMasterKey(key: $0, tableVersion: version)).encoded
+                CatalogCommand(RetireMasterKey(key: $0, tableVersion: version))
             }
         }
         if await self.meta.mustPostponeOwnCommands(in: .system) { return }
-        let response = await self.meta.propose(ProposeRequest(group: .system, commands: commands))
+        let response = await self.meta.propose(ProposeRequest(group: .system, commands))
         if case .wrappingKeySet = response?.results?.first?.read(as: SetWrappingKey.Outcome.self) {
             self.logger.info("new master key activated", ["key": "\(key)"])
         }

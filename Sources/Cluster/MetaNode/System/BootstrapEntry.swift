@@ -34,8 +34,8 @@ struct BootstrapEntry: Sendable {
     private func proposeOnce(through meta: MetaNode) async {
         let random = meta.environment.randomNumber()
         let commands = self.operations(random: random, version: meta.settings.bootstrapVersion)
-            .map { CatalogCommand(operation: $0).encoded }
-        let answer = await meta.propose(ProposeRequest(group: self.group, commands: commands))
+            .map { CatalogCommand(operation: $0) }
+        let answer = await meta.propose(ProposeRequest(group: self.group, commands))
         switch answer {
         case .answer(let applied):
             // `bootstrapped` shares its tag with `userRemoved`, whose description it would get.

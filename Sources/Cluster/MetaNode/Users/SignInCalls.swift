@@ -92,8 +92,7 @@ final class SignInCalls: Sendable {
             user: request.user, token: request.token, label: request.label,
             lifetimeSeconds: request.lifetimeSeconds, password: passwordHash)
         session.options = options
-        let proposal = ProposeRequest(
-            group: request.group, commands: [CatalogCommand(session).encoded])
+        let proposal = ProposeRequest(group: request.group, [CatalogCommand(session)])
         let result: CommandResult
         do { result = try await meta.commit(proposal).results.first ?? .refused(.malformed) } catch
         {

@@ -33,7 +33,7 @@ package struct UserCommandCalls: Sendable {
             return .forbidden
         }
         let proposal = ProposeRequest(
-            group: request.group, commands: [request.command], deadline: request.deadline)
+            group: request.group, encoded: [request.command], deadline: request.deadline)
         let result = try await self.meta.commit(proposal).results.first ?? .refused(.malformed)
         if case .slotNotOwned? = result.read(as: CommandRefusal.self) {
             throw GroupRefusal.slotNotOwned

@@ -81,8 +81,7 @@ final class Witness: Sendable {
     ) async throws(GroupRefusal) -> Witness {
         var pin: LogIndex?
         if Self.asksReplicas(of: group, on: meta) {
-            let request = ProposeRequest(
-                group: group, commands: [CatalogCommand(PinView()).encoded])
+            let request = ProposeRequest(group: group, [CatalogCommand(PinView())])
             guard let response = await meta.propose(request) else { throw .timedOut }
             pin = try response.get().index
         } else {

@@ -110,6 +110,20 @@ extension ItemPrecondition: WireMessage {
         }
     }
 
+    public func measure(into tally: inout WireTally) {
+        tally.add(bytes: 1)
+        switch self {
+        case .none, .absent, .present: break
+        case .revision(let id), .change(let id), .version(let id): id.measure(into: &tally)
+        case .content(let precondition): precondition.measure(into: &tally)
+        case .at(let folder, let name, let other):
+            folder.measure(into: &tally)
+            name.measure(into: &tally)
+            other.measure(into: &tally)
+            if case .at = other { tally.require(false) }
+        }
+    }
+
     public init(from reader: inout ByteReader) throws(FormatError) {
         try self.init(from: &reader, isNested: false)
     }

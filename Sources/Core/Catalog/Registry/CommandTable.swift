@@ -268,6 +268,13 @@ extension AnyCommand: WireMessage {
         self.command.encode(into: &writer)
     }
 
+    public func measure(into tally: inout WireTally) {
+        let tag = self.rules.tag
+        tally.add(bytes: CommandTag.sizeBytes(of: tag))
+        tally.require(CommandTable.type(of: tag) != nil)
+        self.command.measure(into: &tally)
+    }
+
     public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let type = CommandTable.type(of: try CommandTag.read(from: &reader)) else {

@@ -170,6 +170,12 @@ extension AnyQuery: WireMessage {
         self.query.encode(into: &writer)
     }
 
+    public func measure(into tally: inout WireTally) {
+        tally.add(bytes: 1)
+        tally.require(QueryTable.type(of: self.rules.tag) != nil)
+        self.query.measure(into: &tally)
+    }
+
     public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let type = QueryTable.type(of: try reader.read()) else {

@@ -195,6 +195,10 @@ package final class ReadyResponse: Sendable {
         ).encode(into: &writer)
     }
 
+    func measure(into tally: inout WireTally) {
+        tally.add(encoding: self.encode, decoding: ReadyResponse.init(from:))
+    }
+
     convenience init(from reader: inout ByteReader) throws(FormatError) {
         let sent = try Encoded(from: &reader)
         self.init(

@@ -94,6 +94,10 @@ extension Applicant {
         writer.writeOptional(self.certifiedNode) { $1.encode(into: &$0) }
     }
 
+    fileprivate func measure(into tally: inout WireTally) {
+        tally.add(encoding: self.encode, decoding: Self.init(from:))
+    }
+
     fileprivate init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             publicKey: Array(try reader.readBytes(field: "key", limit: 4_096)),

@@ -42,6 +42,10 @@ extension JoinToken {
 extension SocketAddress {
     fileprivate func encode(into writer: inout ByteWriter) { writer.writeString(self.description) }
 
+    fileprivate func measure(into tally: inout WireTally) {
+        tally.add(encoding: self.encode, decoding: Self.init(from:))
+    }
+
     fileprivate init(from reader: inout ByteReader) throws(FormatError) {
         let text = try reader.readString(field: "address", limit: CatalogLimits.addressBytes)
         guard let address = SocketAddress(text) else {

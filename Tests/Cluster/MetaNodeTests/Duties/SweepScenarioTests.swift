@@ -247,7 +247,7 @@ struct SweepScenarioTests {
                     chunks: [.init(key: key, delta: delta, sealedLength: 116)])
                 let command = CatalogCommand(correct)
                 return await process.meta.propose(
-                    ProposeRequest(group: Self.group, commands: [command.encoded]))
+                    ProposeRequest(group: Self.group, encoded: [command.encoded]))
             }
             if (answer ?? nil)?.results == [CommandResult(ChunkOutcome.chunks([.done]))] { return }
         }

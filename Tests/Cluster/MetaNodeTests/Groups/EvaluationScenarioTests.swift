@@ -48,7 +48,7 @@ struct EvaluationScenarioTests {
             expected: 0, table: GroupTable(version: 1, dividingSlotsAmong: groups))
         let add = RecordRestore(source: "\(process.environment.randomNumber())", isFinished: false)
         let request = ProposeRequest(
-            group: .system, commands: [CatalogCommand(read).encoded, CatalogCommand(add).encoded])
+            group: .system, encoded: [CatalogCommand(read).encoded, CatalogCommand(add).encoded])
         let outcome = await process.meta.propose(request)?.outcome(of: SetGroupTable.self)
         guard case .groupTableChanged(let number) = outcome else { return nil }
         return number
@@ -126,7 +126,7 @@ struct EvaluationScenarioTests {
                 world.simulator.network.clog(from: other, to: leader, for: .milliseconds(300))
             }
             let request = ProposeRequest(
-                group: .system, commands: [[UInt8](repeating: 0, count: 256 << 10)])
+                group: .system, encoded: [[UInt8](repeating: 0, count: 256 << 10)])
             for _ in 0..<3 {
                 process.environment.simulatedLoops[0].spawn {
                     _ = await process.meta.propose(request)

@@ -67,6 +67,10 @@ public struct LockToken: Hashable, Sendable, CustomStringConvertible {
 extension LockToken: WireMessage {
     public func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
 
+    public func measure(into tally: inout WireTally) {
+        tally.add(bytes: Self.sizeBytes)
+    }
+
     /// Reads a token.
     ///
     /// - Throws: `FormatError` if too few bytes remain.

@@ -22,6 +22,9 @@ public enum CommandTag {
         }
     }
 
+    /// Returns how many bytes `write` takes.
+    static func sizeBytes(of tag: UInt16) -> Int { tag < UInt16(Self.escape) ? 1 : 3 }
+
     /// Reads a tag, whether or not a command has it.
     ///
     /// - Throws: `FormatError` if the input ends early, or escapes a tag that needs no escape.

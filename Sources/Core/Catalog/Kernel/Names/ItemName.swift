@@ -82,6 +82,13 @@ extension ItemName: WireMessage {
         writer.writeOptional(self.key == self.utf8 ? nil : self.key) { $0.writeBytes($1) }
     }
 
+    public func measure(into tally: inout WireTally) {
+        // Only the root's name hasn't been validated.
+        tally.add(length: self.utf8.count, limit: CatalogLimits.itemNameBytes)
+        tally.add(bytes: 1)
+        if self.key != self.utf8 { tally.add(length: self.key.count) }
+    }
+
     public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let utf8 = Array(

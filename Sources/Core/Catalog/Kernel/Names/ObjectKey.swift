@@ -33,6 +33,11 @@ public struct ObjectKey: Hashable, Comparable, Sendable, CustomStringConvertible
 extension ObjectKey: WireMessage {
     public func encode(into writer: inout ByteWriter) { writer.writeBytes(self.utf8) }
 
+    public func measure(into tally: inout WireTally) {
+        tally.add(length: self.utf8.count)
+        tally.require(Self(utf8: self.utf8) != nil)
+    }
+
     public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let utf8 = try reader.readBytes(

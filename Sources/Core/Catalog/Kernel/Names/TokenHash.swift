@@ -20,6 +20,10 @@ public struct TokenHash: Hashable, Sendable, CustomStringConvertible {
 extension TokenHash: WireMessage {
     public func encode(into writer: inout ByteWriter) { writer.writeRaw(self.sha256) }
 
+    public func measure(into tally: inout WireTally) {
+        tally.add(bytes: Self.bytes)
+    }
+
     public init(from reader: inout ByteReader) throws(FormatError) {
         self.sha256 = Array(try reader.readRaw(Self.bytes))
     }

@@ -13,6 +13,11 @@ extension ValidatedText {
 
     public func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
 
+    public func measure(into tally: inout WireTally) {
+        tally.add(length: self.text.utf8.count, limit: Self.maxEncodedBytes)
+        tally.require(Self(self.text) != nil)
+    }
+
     public init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let text = try reader.readString(field: "name", limit: Self.maxEncodedBytes)

@@ -19,15 +19,24 @@ import Wire
         public init(_ query: some Query) { self.query = AnyQuery(query) }
 
         public init(from reader: inout ByteReader) throws(FormatError) {
-            // Nested batches would recurse as deeply as the sender likes.
             var ahead = reader
-            guard
-                ![BatchQuery.rules.tag, SearchQuery.rules.tag].contains(try ahead.read(UInt8.self))
-            else { throw .invalid(field: "query", offset: reader.offset) }
+            guard Self.allows(try ahead.read(UInt8.self)) else {
+                throw .invalid(field: "query", offset: reader.offset)
+            }
             self.query = try AnyQuery(from: &reader)
         }
 
         public func encode(into writer: inout ByteWriter) { self.query.encode(into: &writer) }
+
+        public func measure(into tally: inout WireTally) {
+            tally.require(Self.allows(self.query.rules.tag))
+            self.query.measure(into: &tally)
+        }
+
+        /// Nested batches would recurse as deeply as the sender likes.
+        private static func allows(_ tag: UInt8) -> Bool {
+            tag != BatchQuery.rules.tag && tag != SearchQuery.rules.tag
+        }
     }
 
     @Label("_") @Limit(Self.maxQueries) public let parts: [Part]

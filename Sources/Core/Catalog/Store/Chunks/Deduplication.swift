@@ -37,6 +37,10 @@ public struct ChunkFingerprint: Hashable, Comparable, Sendable {
 extension ChunkFingerprint: WireMessage {
     public func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
 
+    public func measure(into tally: inout WireTally) {
+        tally.add(bytes: Self.sizeBytes)
+    }
+
     public init(from reader: inout ByteReader) throws(FormatError) {
         self.bytes = Array(try reader.readRaw(Self.sizeBytes))
     }
