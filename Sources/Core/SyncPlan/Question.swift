@@ -99,7 +99,12 @@ extension SyncTrees {
         // Calling the local place synced makes the remote one look like a move back.
         self.update(question.subject) { entry in
             if let place = entry.local?.place { entry.synced?.place = place }
+            // No move was under way when the question was asked. A refused one to another folder
+            // would now look as if it had arrived, and the user had taken the item from there to
+            // here. `separateCrossedMoves` would then let this place stand.
+            entry.sent.removeAll { $0.place != nil && $0.content == nil }
         }
+        self.readers.restoredMoves[question.subject] = self[question.subject]?.remote?.place.parent
     }
 
     /// Returns whether the move that a question is about is still the user's unsent one.

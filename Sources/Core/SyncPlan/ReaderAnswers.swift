@@ -16,6 +16,8 @@ struct ReaderAnswers {
 
     /// The refused moves. An answer holds only as long as both folders are the same.
     var moves: [EntryID: (from: EntryID?, to: EntryID?, change: Change)] = [:]
+    /// The refused moves that the user has asked to undo, with the folder that each came from.
+    var restoredMoves: [EntryID: EntryID] = [:]
     /// The files whose new content was refused, because their move would lose readers.
     var refusedUploads: Set<EntryID> = []
     /// The files whose deletion was refused, because they have a share or a link.

@@ -14,11 +14,19 @@
 //
 // A folder that loses readers is moved only if nothing in it has changed on the server, so no
 // crossed move comes to light afterwards.
+//
+// After Ada has answered `restore`, the server's place looks like Ben's move too. If she moves the
+// item or its folder on before the agent has taken it back, two items would put a copy into a share
+// that she has just declined. So her answer lapses instead, and the move is a question again.
 extension SyncTrees {
     /// Separates the entries whose crossed move can't be followed.
     ///
     /// It covers busy entries too. While a file is hashed, its folder's move may be sent.
     func separateCrossedMoves() {
+        // Forget the items that are back, or that have really been moved on the server since.
+        self.readers.restoredMoves = self.readers.restoredMoves.filter { id, folder in
+            self[id]?.remote?.place.parent == folder && self[id]?.synced?.place.parent != folder
+        }
         for id in self.openIDs {
             guard let entry = self[id], let ours = entry.local?.place.parent,
                 let theirs = entry.remote?.place.parent, let base = entry.synced?.place.parent,
@@ -39,6 +47,10 @@ extension SyncTrees {
                         || self.unfinishedMoves.folders.contains($0.id)
                 }
             guard isCrossed else { continue }
+            if self.readers.restoredMoves.removeValue(forKey: id) != nil {
+                self.update(id) { $0.synced?.place.parent = theirs }
+                continue
+            }
             self.separate(id)
             self.recreate(id)
         }

@@ -94,6 +94,39 @@ struct ReaderTests {
         #expect(world.server.listing() == ann.disk.listing())
     }
 
+    @Test(arguments: [false, true])
+    func `a move is taken back although an earlier one was refused too`(restarts: Bool) throws {
+        let (world, ann) = try self.world("mkdir b/e; share b ben")
+        world.edit(nil, "write a/d/visa 4")
+        let expected = world.server.listing()
+        for script in ["mv a/d b/d", "mv b/d b/e/d"] {
+            world.edit(ann, script)
+            #expect(try self.sync(world) == [])
+        }
+        world.answer(.restore, on: ann)
+        try ann.trees.commit()
+        if restarts { try ann.restart() }
+        #expect(try self.sync(world) == [])
+        #expect(ann.disk.listing() == expected)
+    }
+
+    @Test(arguments: [("mv b/e/d b/d", []), ("mv b/e c/e", ["move e"])] as [(String, [String])])
+    func `an item that moves on before it is taken back is a question again, and isn't copied`(
+        script: String, sent: [String]
+    ) throws {
+        let (world, ann) = try self.world("mkdir b/e; mkdir c; share b ben; share c cat")
+        world.edit(nil, "write a/d/visa 4")
+        world.edit(ann, "mv a/d b/e/d")
+        _ = try self.sync(world)
+        world.answer(.restore, on: ann)
+        world.edit(ann, script)
+        #expect(try self.sync(world) == sent)
+        #expect(ann.questions.map(\.kind) == [.move])
+        world.answer(.restore, on: ann)
+        #expect(try self.sync(world) == [])
+        #expect(ann.disk.listing() == world.server.listing())
+    }
+
     @Test func `an item that another device has moved in is a question`() throws {
         let (world, ann) = try self.world("share b ben")
         world.edit(ann, "mv a/d b/d")
