@@ -4,10 +4,12 @@
 #include "Jobs.h"
 #include "Raw.h"
 #include "Records.h"
+#include "Resample.h"
 #include "Sandbox.h"
 #include "Tiff.h"
 #include "Video.h"
 #include <dlfcn.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,8 +35,8 @@ static const struct {
 };
 
 typedef struct VipsImage Image;
-/// Values of `VipsSize`, `VipsBandFormat` and `VipsInterpretation`.
-enum { size_both = 0, size_down = 2, format_uchar = 0, interpretation_srgb = 22 };
+/// Values of `VipsSize`, `VipsBandFormat`, `VipsInterpretation` and `VipsAccess`.
+enum { size_both = 0, size_down = 2, format_uchar = 0, interpretation_srgb = 22, sequential = 1 };
 
 /// libvips (8.13 or later) is loaded at run time. It depends on a hundred other libraries, which
 /// neither the build nor a node should need. Its operations return 0 on success, and end with
@@ -48,7 +50,9 @@ enum { size_both = 0, size_down = 2, format_uchar = 0, interpretation_srgb = 22 
     F(int, pdfload_buffer, const void *bytes, size_t count, Image **out, ...) \
     F(int, image_get_int, const Image *, const char *name, int *out) \
     F(int, thumbnail_buffer, const void *bytes, size_t count, Image **out, int width, ...) \
-    F(int, thumbnail_image, Image *in, Image **out, int width, ...) \
+    F(int, autorot, Image *in, Image **out, ...) \
+    F(int, cast, Image *in, Image **out, int format, ...) \
+    F(int, extract_area, Image *in, Image **out, int x, int y, int width, int height, ...) \
     F(int, icc_transform, Image *in, Image **out, const char *profile, ...) \
     F(int, colourspace, Image *in, Image **out, int interpretation, ...) \
     F(int, extract_band, Image *in, Image **out, int band, ...) \
@@ -65,6 +69,8 @@ enum { size_both = 0, size_down = 2, format_uchar = 0, interpretation_srgb = 22 
     F(int, resize, Image *in, Image **out, double scale, ...) \
     F(uint8_t *, image_get_data, Image *) \
     F(int, image_get_bands, const Image *) \
+    F(int, image_hasalpha, Image *) \
+    F(int, image_guess_interpretation, const Image *) \
     F(int, image_get_format, const Image *) \
     F(double, image_get_xres, const Image *) \
     F(double, image_get_yres, const Image *) \
@@ -125,6 +131,39 @@ static int longer_side(const Image *image) {
     return width > height ? width : height;
 }
 
+/// Computes an image in memory with at most four bands of 8 bits, or returns `NULL`. A TIFF may
+/// have further bands, which nobody sees.
+static Image *to_bytes(Image *image) {
+    if (vips.image_get_bands(image) > 4 && vips.extract_band(image, &image, 0, "n", 4, NULL))
+        return NULL;
+    bool has_bytes = vips.image_get_format(image) == format_uchar;
+    if (!has_bytes && vips.cast(image, &image, format_uchar, NULL)) return NULL;
+    return vips.image_copy_memory(image);
+}
+
+/// Returns the pixels of a result of `to_bytes`.
+static struct pixels pixels_of(Image *image) {
+    return (struct pixels){
+        vips.image_get_data(image), vips.image_get_width(image), vips.image_get_height(image),
+        vips.image_get_bands(image), vips.image_hasalpha(image)};
+}
+
+/// Computes an image that is no larger than `side`, with the same metadata, or returns `NULL`.
+static Image *shrink(Image *image, int side) {
+    if (side < 1 || (image = to_bytes(image)) == NULL) return NULL;
+    if (longer_side(image) <= side) return image;
+    struct pixels large = pixels_of(image);
+    double scale = (double)side / longer_side(image);
+    int width = (int)fmax(rint(large.width * scale), 1);
+    int height = (int)fmax(rint(large.height * scale), 1);
+    // A copy of a corner has the metadata, and memory for the new pixels.
+    Image *small;
+    if (vips.extract_area(image, &small, 0, 0, width, height, NULL)
+        || (small = vips.image_copy_memory(small)) == NULL)
+        return NULL;
+    return resample(large, pixels_of(small)) ? small : NULL;
+}
+
 /// Makes the pixels of a TIFF's upright page square. A fax has 204 by 98 of them per inch.
 ///
 /// `options` select the page. The result is no larger than `image`.
@@ -156,9 +195,13 @@ static Image *open_image(struct bytes file, bool is_pdf) {
     // no resampling.
     int factor = 8;
     while (factor > 1 && longer_side(image) / factor < side * 15 / 16) factor /= 2;
-    int failed = vips.jpegload_buffer(file.start, file.count, &image, "shrink", factor, NULL)
-        || vips.thumbnail_image(image, &image, side, "height", side, "size", size_down, NULL);
-    return failed ? NULL : image;
+    // For random access, libvips would keep a copy of its own.
+    if (vips.jpegload_buffer(
+            file.start, file.count, &image, "shrink", factor, "access", sequential, NULL)
+        || (image = shrink(image, side)) == NULL)
+        return NULL;
+    if (vips.image_get_orientation(image) == 1) return image;
+    return vips.autorot(image, &image, NULL) ? NULL : image;
 }
 
 /// Returns the color space in the two bytes that follow a marker of 8 bytes, if there is one.
@@ -191,20 +234,14 @@ static Image *decode(Image *image, struct color_space space) {
                 image = converted;
         }
     }
-    if (vips.colourspace(image, &converted, interpretation_srgb, NULL)) return NULL;
-    if ((image = vips.image_copy_memory(converted)) == NULL) return NULL;
-    int bands = vips.image_get_bands(image);
-    size_t count = (size_t)vips.image_get_width(image) * (size_t)vips.image_get_height(image);
-    if (bands >= 3 && vips.image_get_format(image) == format_uchar)
-        convert_to_srgb(space, vips.image_get_data(image), count, bands);
+    // Even a conversion that changes nothing would copy an image that is in memory already.
+    bool is_srgb = vips.image_guess_interpretation(image) == interpretation_srgb;
+    if (!is_srgb && vips.colourspace(image, &image, interpretation_srgb, NULL)) return NULL;
+    if ((image = to_bytes(image)) == NULL) return NULL;
+    struct pixels pixels = pixels_of(image);
+    size_t count = (size_t)pixels.width * (size_t)pixels.height;
+    if (pixels.bands >= 3) convert_to_srgb(space, pixels.start, count, pixels.bands);
     return image;
-}
-
-static Image *shrink(Image *image, int side) {
-    Image *small;
-    if (vips.thumbnail_image(image, &small, side, "height", side, "size", size_down, NULL))
-        return NULL;
-    return vips.image_copy_memory(small);
 }
 
 /// Computes the upright pixels of a raw file's preview, or returns `NULL`.
@@ -233,19 +270,24 @@ static bool is_transparent(Image *image) {
     return !vips.extract_band(image, &alpha, 3, NULL) && !vips.min(alpha, &min, NULL) && min < 255;
 }
 
+/// JPEG is faster to encode than WebP. Huffman tables for the image itself make a photo about 5 %
+/// smaller, and a blank page far smaller, but take more than twice as long.
+enum encoding { QUICK_JPEG, COMPACT_JPEG, WEBP };
+
 /// Encodes an image, and shrinks it until it fits the allowance. The result is empty on failure.
-static struct bytes encode(Image *image, bool as_webp, size_t allowance) {
-    for (; image != NULL; image = shrink(image, longer_side(image) * 2 / 3)) {
+static struct bytes encode(Image *image, enum encoding encoding, size_t allowance) {
+    while (image != NULL) {
         struct bytes out;
-        // JPEG is faster to encode.
-        int failed = as_webp
+        int failed = encoding == WEBP
             ? vips.webpsave_buffer(
                 image, &out.start, &out.count, "Q", 80, "strip", true, "effort", 1, NULL)
             : vips.jpegsave_buffer(
-                image, &out.start, &out.count, "Q", 80, "strip", true, "optimize_coding", true,
-                NULL);
+                image, &out.start, &out.count, "Q", 80, "strip", true, "optimize_coding",
+                encoding == COMPACT_JPEG, NULL);
         if (failed) break;
         if (out.count <= allowance) return out;
+        if (encoding == QUICK_JPEG) encoding = COMPACT_JPEG;
+        else image = shrink(image, longer_side(image) * 2 / 3);
     }
     return (struct bytes){"", 0};
 }
@@ -295,8 +337,12 @@ static enum status write_thumbnails(Image *largest, struct bytes tags, size_t al
     struct bytes encoded[size_count];
     Image *image = largest;
     for (int i = count - 1; i >= 0; i--) {
-        if (i < count - 1) image = shrink(image, sides[i]);
-        if ((encoded[i] = encode(image, as_webp, allowance)).count == 0) return UNREADABLE;
+        if (i < count - 1 && (image = shrink(image, sides[i])) == NULL) return UNREADABLE;
+        // Most photos are never viewed in the largest size. With a smaller allowance, the quick
+        // encoding would often not fit.
+        bool is_quick = i == size_count - 1 && allowance == max_allowance_bytes;
+        enum encoding encoding = as_webp ? WEBP : is_quick ? QUICK_JPEG : COMPACT_JPEG;
+        if ((encoded[i] = encode(image, encoding, allowance)).count == 0) return UNREADABLE;
     }
     if (!write_record(describe(largest, image, tags))) return FAILED;
     for (int i = 0; i < count; i++)
@@ -410,7 +456,7 @@ enum status render_page(int64_t number) {
                               is_pdf ? size_both : size_down, "option_string", text, NULL))
         return UNREADABLE;
     image = decode(square_pixels(image, file, text), named_color_space(format, file));
-    struct bytes encoded = encode(image, false, max_allowance_bytes);
+    struct bytes encoded = encode(image, COMPACT_JPEG, max_allowance_bytes);
     if (encoded.count == 0) return UNREADABLE;
     return write_record(encoded) ? DONE : FAILED;
 }

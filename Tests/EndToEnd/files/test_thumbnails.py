@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import ctypes.util
+import math
 import os
 import pathlib
 import random
@@ -122,6 +123,30 @@ def test_a_photo_is_turned_upright_and_gives_up_its_date_and_metadata(decode, su
     assert (dimensions(small), dimensions(medium)) == ((107, 160), (200, 300))
     assert b"DateTimeOriginal: 2024:05:01 14:00:00" in tags
     assert b"2024:05:01" not in medium
+
+
+@pytest.mark.parametrize("width, height, shown", [(2300, 90, (160, 6)), (4, 700, (1, 160))])
+def test_a_photo_is_shrunk_without_a_shift_or_aliasing(decode, width, height, shown):
+    def wave(x, y):
+        return 80 + 70 * math.sin((x + y) / 40)
+
+    # The finest checks must become an even gray, and leave only the wave.
+    pixels = bytes(round(wave(x + 0.5, y + 0.5)) + (x + y) % 2 * 90 for y in range(height) for x in range(width))
+    _, (_, small, *_) = decode("image", convert(b"P5 %d %d 255\n" % (width, height) + pixels, ".jpg[Q=95]"))
+    assert dimensions(small) == shown
+    expected = [wave((x + 0.5) * width / shown[0], (y + 0.5) * height / shown[1]) + 45
+                for y in range(shown[1]) for x in range(shown[0])]
+    greens = convert(small, ".ppm")[-3 * len(expected):][1::3]
+    assert sum(abs(a - b) for a, b in zip(greens, expected, strict=True)) / len(expected) < 2
+
+
+def test_invisible_pixels_do_not_tint_a_thumbnail(decode, tmp_path):
+    (tmp_path / "a.raw").write_bytes(bytes([255, 0, 0, 0, 0, 0, 255, 255]) * 200 * 40)
+    run("vips", "rawload", tmp_path / "a.raw", tmp_path / "a.png", "400", "40", "4", "--interpretation=srgb")
+    _, (_, small, _) = decode("image", (tmp_path / "a.png").read_bytes())
+    (tmp_path / "small.webp").write_bytes(small)
+    pixel = [float(word) for word in run("vips", "getpoint", tmp_path / "small.webp", "80", "8").split()]
+    assert pixel == pytest.approx([0, 0, 255, 128], abs=8)
 
 
 def test_a_heic_photo_is_turned_upright(decode):
