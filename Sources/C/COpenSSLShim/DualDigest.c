@@ -125,17 +125,26 @@ static inline uint32_t rotated(uint32_t value, int bits) {
     NEXT(15, m3, m0, m1, m2)                                                                       \
     I(4, 11, 2, 9, 0xf7537e82, 0xbd3af235, 0x2ad7d2bb, 0xeb86d391) WEAVE;
 
+// The SHA instructions expect the eight state words in this order.
+#define LOAD_STATE(words, abef, cdgh)                                                              \
+    {                                                                                              \
+        __m128i low = _mm_shuffle_epi32(_mm_loadu_si128((const __m128i *)(words)), 0xb1);          \
+        __m128i high = _mm_shuffle_epi32(_mm_loadu_si128((const __m128i *)(words) + 1), 0x1b);     \
+        abef = _mm_alignr_epi8(low, high, 8), cdgh = _mm_blend_epi16(high, low, 0xf0);             \
+    }
+#define STORE_STATE(words, abef, cdgh)                                                             \
+    {                                                                                              \
+        __m128i low = _mm_shuffle_epi32(abef, 0x1b), high = _mm_shuffle_epi32(cdgh, 0xb1);         \
+        _mm_storeu_si128((__m128i *)(words), _mm_blend_epi16(low, high, 0xf0));                    \
+        _mm_storeu_si128((__m128i *)(words) + 1, _mm_alignr_epi8(high, low, 8));                   \
+    }
+
 __attribute__((target("sha,sse4.1")))
 static void blocks_with_sha(holdfast_dual_digest *digest, const uint8_t *block, size_t blocks) {
     const __m128i swapped = _mm_set_epi64x(0x0c0d0e0f08090a0bll, 0x0405060700010203ll);
     uint32_t a = digest->md5[0], b = digest->md5[1], c = digest->md5[2], d = digest->md5[3];
-    // The SHA instructions expect the eight state words in this order.
-    __m128i low = _mm_loadu_si128((const __m128i *)digest->sha256);
-    __m128i high = _mm_loadu_si128((const __m128i *)(digest->sha256 + 4));
-    low = _mm_shuffle_epi32(low, 0xb1);
-    high = _mm_shuffle_epi32(high, 0x1b);
-    __m128i abef = _mm_alignr_epi8(low, high, 8), cdgh = _mm_blend_epi16(high, low, 0xf0);
-    __m128i m0, m1, m2, m3;
+    __m128i abef, cdgh, m0, m1, m2, m3;
+    LOAD_STATE(digest->sha256, abef, cdgh)
     for (; blocks > 0; blocks--, block += 64) {
         const uint32_t a0 = a, b0 = b, c0 = c, d0 = d;
         const __m128i abef0 = abef, cdgh0 = cdgh;
@@ -145,10 +154,43 @@ static void blocks_with_sha(holdfast_dual_digest *digest, const uint8_t *block, 
         cdgh = _mm_add_epi32(cdgh, cdgh0);
     }
     digest->md5[0] = a, digest->md5[1] = b, digest->md5[2] = c, digest->md5[3] = d;
-    low = _mm_shuffle_epi32(abef, 0x1b);
-    high = _mm_shuffle_epi32(cdgh, 0xb1);
-    _mm_storeu_si128((__m128i *)digest->sha256, _mm_blend_epi16(low, high, 0xf0));
-    _mm_storeu_si128((__m128i *)(digest->sha256 + 4), _mm_alignr_epi8(high, low, 8));
+    STORE_STATE(digest->sha256, abef, cdgh)
+}
+
+// SHA-256 is latency-bound too. Two of them over the same blocks share the message schedule, and
+// each runs its rounds while the other waits for a result.
+#undef ROUNDS
+#define ROUNDS(n, m)                                                                               \
+    {                                                                                              \
+        __m128i sum = _mm_add_epi32(                                                               \
+            m, _mm_load_si128((const __m128i *)(round_constants + 4 * (n))));                      \
+        cdgh = _mm_sha256rnds2_epu32(cdgh, abef, sum);                                             \
+        other_cdgh = _mm_sha256rnds2_epu32(other_cdgh, other_abef, sum);                           \
+        sum = _mm_shuffle_epi32(sum, 0x0e);                                                        \
+        abef = _mm_sha256rnds2_epu32(abef, cdgh, sum);                                             \
+        other_abef = _mm_sha256rnds2_epu32(other_abef, other_cdgh, sum);                           \
+    }
+#define SIXTEEN(n)                                                                                 \
+    NEXT(n, m0, m1, m2, m3) NEXT(n + 1, m1, m2, m3, m0)                                            \
+    NEXT(n + 2, m2, m3, m0, m1) NEXT(n + 3, m3, m0, m1, m2)
+
+__attribute__((target("sha,sse4.1")))
+static void pair_with_sha(uint32_t *words, uint32_t *other, const uint8_t *block, size_t blocks) {
+    const __m128i swapped = _mm_set_epi64x(0x0c0d0e0f08090a0bll, 0x0405060700010203ll);
+    __m128i abef, cdgh, other_abef, other_cdgh, m0, m1, m2, m3;
+    LOAD_STATE(words, abef, cdgh)
+    LOAD_STATE(other, other_abef, other_cdgh)
+    for (; blocks > 0; blocks--, block += 64) {
+        const __m128i before[4] = {abef, cdgh, other_abef, other_cdgh};
+        FIRST(0, m0) FIRST(1, m1) FIRST(2, m2) FIRST(3, m3)
+        SIXTEEN(4) SIXTEEN(8) SIXTEEN(12)
+        abef = _mm_add_epi32(abef, before[0]);
+        cdgh = _mm_add_epi32(cdgh, before[1]);
+        other_abef = _mm_add_epi32(other_abef, before[2]);
+        other_cdgh = _mm_add_epi32(other_cdgh, before[3]);
+    }
+    STORE_STATE(words, abef, cdgh)
+    STORE_STATE(other, other_abef, other_cdgh)
 }
 
 // Without the SHA extensions, AVX-512's rotations and three-input logic still keep SHA-256 out of
@@ -240,7 +282,26 @@ int holdfast_dual_digest_init(holdfast_dual_digest *digest) {
     pthread_once(&instructions_once, detect_instructions);
     return digest_blocks != NULL;
 }
+
+int holdfast_sha256_pair(uint8_t *state, uint8_t *other, const void *bytes, size_t count) {
+    pthread_once(&instructions_once, detect_instructions);
+    if (digest_blocks != blocks_with_sha) return 0;
+    uint32_t words[16];
+    memcpy(words, state, 32);
+    memcpy(words + 8, other, 32);
+    for (int n = 0; n < 16; n++) words[n] = __builtin_bswap32(words[n]);
+    pair_with_sha(words, words + 8, bytes, count / 64);
+    for (int n = 0; n < 16; n++) words[n] = __builtin_bswap32(words[n]);
+    memcpy(state, words, 32);
+    memcpy(other, words + 8, 32);
+    return 1;
+}
 #else
+int holdfast_sha256_pair(uint8_t *state, uint8_t *other, const void *bytes, size_t count) {
+    (void)state, (void)other, (void)bytes, (void)count;
+    return 0;
+}
+
 static void digest_blocks(holdfast_dual_digest *digest, const uint8_t *block, size_t blocks) {
     (void)digest, (void)block, (void)blocks;
 }

@@ -15,4 +15,19 @@ import Testing
             #expect(resumed.finish() == SHA256.hash(input))
         }
     }
+
+    /// One digest is `lead` bytes ahead. Only a multiple of 64 lets them share their blocks.
+    @Test(arguments: [0, 1, 64, 128])
+    func `two digests that share a pass have their own results`(lead: Int) {
+        let input = (0..<700).map { UInt8(truncatingIfNeeded: $0 * $0 / 7) }
+        for step in [1, 63, 64, 65, 128, 200, 700] {
+            var (whole, later) = (ResumableSHA256(), ResumableSHA256())
+            whole.update(input[..<lead])
+            for start in stride(from: lead, to: input.count, by: step) {
+                input[start...].prefix(step).withUnsafeBytes { whole.update($0, alongside: &later) }
+            }
+            #expect(whole.finish() == SHA256.hash(input), "steps of \(step)")
+            #expect(later.finish() == SHA256.hash(input[lead...]), "steps of \(step)")
+        }
+    }
 }

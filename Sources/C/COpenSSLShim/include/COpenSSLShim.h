@@ -19,6 +19,10 @@ int holdfast_digest(const EVP_MD *digest, const void *bytes, size_t count, uint8
 /// big-endian bytes. If `is_first` is set, the initial value is used instead of the given one.
 void holdfast_sha256_blocks(uint8_t *state, int is_first, const void *bytes, size_t count);
 
+/// Hashes the same whole blocks into two such states, which takes little longer than one. Returns 0
+/// and does nothing if the CPU lacks the required instructions.
+int holdfast_sha256_pair(uint8_t *state, uint8_t *other, const void *bytes, size_t count);
+
 /// The state of a combined MD5 and SHA-256 computation, which takes little longer than MD5 alone.
 /// It can be copied by value.
 typedef struct {

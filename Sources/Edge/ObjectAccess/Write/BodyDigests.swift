@@ -37,7 +37,7 @@ struct BodyDigests: Sendable {
     /// The digests of the whole body. At most one of the three is set.
     private var both: DualDigest?
     private var md5: MD5Digest?
-    private var sha256: SHA256Digest?
+    private var sha256: ResumableSHA256?
     private var verifier: ChecksumVerifier?
     private var crc32: UInt32 = 0
     private var crc32c: UInt32 = 0
@@ -57,7 +57,7 @@ struct BodyDigests: Sendable {
         let crc32Before: UInt32
         /// The digest of the SHA-256s of all earlier blocks.
         let earlierHashes: SHA256Digest
-        var digest = SHA256Digest()
+        var digest = ResumableSHA256()
     }
 
     /// - Parameter hasBlocks: Whether the file gets block hashes, and a CRC-32 for ZIP archives.
@@ -75,7 +75,7 @@ struct BodyDigests: Sendable {
         // one block and its SHA-256 is computed anyway, its digest costs nothing.
         self.hashesBlocks = hasBlocks && (position == .aligned || (isOneBlock && wantsSHA256))
         if !wantsMD5 {
-            self.sha256 = SHA256Digest()
+            self.sha256 = ResumableSHA256()
         } else if wantsSHA256 || (self.hashesBlocks && isOneBlock) {
             self.both = DualDigest()
         } else if position != .provisional || declared.md5 != nil {
@@ -100,8 +100,13 @@ struct BodyDigests: Sendable {
             let part = UnsafeRawBufferPointer(rebasing: rest.prefix(limit))
             self.both?.update(part)
             self.md5?.update(part)
-            self.sha256?.update(part)
-            self.block?.digest.update(part)
+            if self.sha256 != nil, var block = self.block.take() {
+                self.sha256?.update(part, alongside: &block.digest)
+                self.block = block
+            } else {
+                self.sha256?.update(part)
+                self.block?.digest.update(part)
+            }
             let whole = self.both != nil ? 2 : self.md5 != nil || self.sha256 != nil ? 1 : 0
             let passes = whole + (self.block == nil ? 0 : 1)
             self.hashedBytes += UInt64(passes * part.count)
