@@ -61,11 +61,9 @@ struct SegmentReader {
         _ name: ChunkName, at location: ChunkIndex.Location, to reader: StoredFrames.Reader
     ) throws(Failure) -> [UInt8]? {
         guard location.recordBytes <= UnreadRecords.maxRecordBytes else { return nil }
-        // With one size for all records, the pool nearly always has a buffer.
-        let buffer = AlignedBufferPool.shared.take(capacityBytes: UnreadRecords.maxRecordBytes)
+        let buffer = AlignedBufferPool.shared.take(capacityBytes: Int(location.recordBytes))
         defer { AlignedBufferPool.shared.recycle(buffer) }
-        let blocks = UnsafeMutableRawBufferPointer(
-            rebasing: buffer.bytes[..<Int(location.recordBytes)])
+        let blocks = buffer.bytes
         let start = SegmentFormat.headerBytes(frameCount: Int(location.frameCount))
         let end = start + Int(location.sealedBytes)
         do throws(FileError) {

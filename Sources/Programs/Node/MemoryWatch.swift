@@ -26,6 +26,8 @@ struct MemoryWatch: Sendable {
         let (environment, limit) = (self.startup.environment, self.startup.options.memoryBytes)
         guard environment.residentBytes != nil else { return }
         var governor = MemoryGovernor(limitBytes: limit)
+        // A commit frees the buffers of many uploads at once, and the next ones need as many.
+        AlignedBufferPool.shared.allowSpare(bytes: limit / 16)
         while true {
             do { try await self.loop.sleep(for: governor.period) } catch { return }
             AlignedBufferPool.shared.tick(governor.period)

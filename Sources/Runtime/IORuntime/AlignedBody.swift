@@ -6,41 +6,21 @@ import Synchronization
 /// `@unchecked Sendable`: its creator fills and shortens `bytes` before sharing it, and then only
 /// the first `write` changes anything, namely the header.
 public final class AlignedBody: @unchecked Sendable, Equatable {
-    /// From this size on, a body gets huge pages, which reach a disk in far fewer requests.
-    private static let hugePageBytes = 2 << 20
-
-    private enum Memory {
-        case heap(UnsafeMutableRawPointer)
-        case mapped(AlignedBuffer)
-    }
-
     /// The body. It holds the bytes of earlier requests until its creator has filled all of it.
     public private(set) var bytes: UnsafeMutableRawBufferPointer
     private let headroomBytes: Int
     /// The header, the body and the padding.
     private var blocks: UnsafeMutableRawBufferPointer
-    private let memory: Memory
+    private let buffer: AlignedBufferPool.Buffer
     private let hasHeader = Atomic(false)
 
     /// - Parameter headroomBytes: The exact size of the header.
     public init(headroomBytes: Int, sizeBytes: Int) {
-        let (block, end) = (AlignedBuffer.alignmentBytes, headroomBytes + sizeBytes)
-        let count = (end + block - 1) / block * block
-        let blocks: UnsafeMutableRawBufferPointer
-        if count >= Self.hugePageBytes {
-            let buffer = AlignedBufferPool.shared.take(capacityBytes: count)
-            blocks = UnsafeMutableRawBufferPointer(rebasing: buffer.bytes[..<count])
-            self.memory = .mapped(buffer)
-        } else {
-            // Before glibc 2.38, an aligned allocation can't reuse a freed one of the same size.
-            let base = UnsafeMutableRawPointer.allocate(byteCount: count + block, alignment: 16)
-            let skipped = block - Int(bitPattern: base) % block
-            blocks = UnsafeMutableRawBufferPointer(start: base + skipped, count: count)
-            self.memory = .heap(base)
-        }
-        self.bytes = UnsafeMutableRawBufferPointer(rebasing: blocks[headroomBytes..<end])
+        let end = headroomBytes + sizeBytes
+        self.buffer = AlignedBufferPool.shared.take(capacityBytes: end)
+        self.blocks = self.buffer.bytes
+        self.bytes = UnsafeMutableRawBufferPointer(rebasing: self.blocks[headroomBytes..<end])
         self.headroomBytes = headroomBytes
-        self.blocks = blocks
         self.shorten(to: sizeBytes)
     }
 
@@ -55,12 +35,7 @@ public final class AlignedBody: @unchecked Sendable, Equatable {
             .initializeMemory(as: UInt8.self, repeating: 0)
     }
 
-    deinit {
-        switch self.memory {
-        case .heap(let base): base.deallocate()
-        case .mapped(let buffer): AlignedBufferPool.shared.recycle(buffer)
-        }
-    }
+    deinit { AlignedBufferPool.shared.recycle(self.buffer) }
 
     /// Writes the header, the body and zeros up to the next block, in one direct write. Blocking.
     public func write(
