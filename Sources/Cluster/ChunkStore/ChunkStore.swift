@@ -46,6 +46,7 @@ package actor ChunkStore {
     private var waiting: [QueuedJob] = []
     /// The total size of the chunks that are queued or being committed.
     private var waitingBytes = 0
+    private let intake: IntakeBudget
     private var isCommitting = false
     private(set) var isClosing = false
     /// The callers of `close` that wait for the last commit.
@@ -60,6 +61,7 @@ package actor ChunkStore {
     /// Opens or creates a store, and indexes any records that the index lacks.
     ///
     /// - Parameters:
+    ///   - intake: The budget that it shares with other disks. By default, it has its own.
     ///   - clock: The source of chunk timestamps. Defaults to the wall clock.
     ///   - failed: Called with the `failure`, or with `nil` if the disk has turned read-only.
     ///   - progress: See `SegmentScan.progress`.
@@ -67,7 +69,7 @@ package actor ChunkStore {
     ///   after an I/O error.
     package static func open(
         _ settings: ChunkStoreSettings, in environment: any Environment, loop: any EventLoop,
-        stores: any StoreFactory, lane: DiskLane? = nil,
+        stores: any StoreFactory, lane: DiskLane? = nil, intake: IntakeBudget? = nil,
         registry: MetricsRegistry = MetricsRegistry(), clock: (@Sendable () -> Timestamp)? = nil,
         failed: @escaping @Sendable (String?) async -> Void = { _ in },
         progress: @escaping @Sendable (Int?) -> Void = { _ in }
@@ -82,7 +84,8 @@ package actor ChunkStore {
             }
         }
         let store = ChunkStore(
-            opened, settings, environment, loop, lane, failed, registry,
+            opened, settings, environment, loop, lane,
+            intake ?? IntakeBudget(capacityBytes: settings.intakeBudgetBytes), failed, registry,
             clock ?? { environment.wallClock })
         // Finish work that a crash or a full disk interrupted.
         await store.scheduleMaintenance()
@@ -91,7 +94,7 @@ package actor ChunkStore {
 
     private init(
         _ opened: OpenedStore, _ settings: ChunkStoreSettings, _ environment: any Environment,
-        _ loop: any EventLoop, _ lane: DiskLane,
+        _ loop: any EventLoop, _ lane: DiskLane, _ intake: IntakeBudget,
         _ failed: @escaping @Sendable (String?) async -> Void,
         _ registry: MetricsRegistry,
         _ clock: @escaping @Sendable () -> Timestamp
@@ -100,6 +103,7 @@ package actor ChunkStore {
         let counters = Counters(registry)
         self.counters = counters
         self.lane = lane
+        self.intake = intake
         self.failed = failed
         self.findings = opened.findings
         self.environment = environment
@@ -132,11 +136,9 @@ package actor ChunkStore {
     {
         if let failure = self.failure { return .device(failure) }
         let bytes = request.sealedBytes
-        // Always accept one chunk, however small the budget.
-        let isWithin =
-            self.waitingBytes == 0
-            || self.waitingBytes + bytes <= self.settings.intakeBudgetBytes
-        guard isWithin, !self.isClosing, !RarePath.storeOverloaded.isForced else {
+        guard !self.isClosing, !RarePath.storeOverloaded.isForced,
+            self.intake.take(bytes, isQueueEmpty: self.waitingBytes == 0)
+        else {
             self.counters.refusedOverloaded.add()
             return .overloaded
         }
@@ -147,6 +149,7 @@ package actor ChunkStore {
         let piece = SegmentWriter.NewRecord(record: record, body: body, isSealedHere: isSealedHere)
         let answer = await self.submit(.put(piece))
         self.waitingBytes -= bytes
+        self.intake.release(bytes)
         switch answer {
         case .done:
             self.counters.chunksStored.add()

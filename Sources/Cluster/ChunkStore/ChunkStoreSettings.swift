@@ -10,7 +10,7 @@ package struct ChunkStoreSettings: Sendable, Equatable {
     var marker: String?
     /// Whether to write only to the index, and never to `directory`.
     var isReadOnly = false
-    /// The maximum total size of queued chunks. Further puts get `.overloaded`.
+    /// The maximum total size of queued chunks, over all disks. Further puts get `.overloaded`.
     package var intakeBudgetBytes: Int
     /// The free space that chunks must leave for the Raft log and for deletes.
     package var reserveBytes: UInt64

@@ -96,8 +96,8 @@ package struct NodeOptions: Sendable {
     package var rowCacheBytes: Int { self.memory[.databaseCache] / 16 }
     package var searchIndexBytes: Int { self.memory[.searchIndexes] }
 
-    /// How many bytes of chunks may wait for a disk. All that the node's own edge has admitted must
-    /// fit, or uploads that arrive faster than the disk writes would be refused instead of slowed.
+    /// How many bytes of chunks may wait for all disks together. What the node's own edge has
+    /// admitted must fit, or uploads that outrun the disks would be refused instead of slowed.
     package var storeQueueBytes: Int { max(64 << 20, self.access.intakeBudgetBytes / 3 * 4) }
 
     /// Sets the most that each part may use. They are rarely full, and `MemoryWatch` gives whatever

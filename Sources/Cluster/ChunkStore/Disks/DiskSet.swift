@@ -52,6 +52,7 @@ package final class DiskSet: Sendable {
     package let directory: String
     package let counters: ChunkStore.Counters
     let settings: Settings
+    let intake: IntakeBudget
     let environment: any Environment
     let loop: any EventLoop
     let stores: any StoreFactory
@@ -81,6 +82,7 @@ package final class DiskSet: Sendable {
         (self.stores, self.registry, self.logger, self.clock) = (stores, registry, logger, clock)
         (self.directory, self.lock) = (list.indexDirectory, lock)
         self.counters = ChunkStore.Counters(registry)
+        self.intake = IntakeBudget(capacityBytes: settings.store.intakeBudgetBytes)
         // The index of a removed disk stays until the groups know of the loss.
         if names.contains(Self.lossFlag)
             || !Set(names.filter(DiskList.isID)).isSubset(of: list.entries.map(\.id))

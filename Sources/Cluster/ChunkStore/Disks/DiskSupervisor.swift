@@ -135,7 +135,7 @@ struct DiskSupervisor: Sendable {
         do throws(ChunkStoreError) {
             store = try await ChunkStore.open(
                 settings, in: set.environment, loop: set.loop, stores: set.stores, lane: disk.lane,
-                registry: set.registry, clock: set.clock,
+                intake: set.intake, registry: set.registry, clock: set.clock,
                 failed: { reason in
                     if let reason { disk.takeOffline(reason, isBroken: true) }
                     await self.markSuspect()

@@ -78,6 +78,37 @@ struct DiskSetTests {
         }
     }
 
+    @Test func `slow disks share one budget for the chunks that wait`() {
+        var machine = self.machine
+        machine.settings.intakeBudgetBytes = 100_000
+        machine.runDisks { set in
+            for disk in 0..<2 {
+                self.machine.node.durations.lanes[.chunkDisk(disk)] = .milliseconds(100)
+            }
+            let chunks = (31...60).map { TestChunk($0, plainBytes: 9_000) }
+            let answers = await set.put(all: chunks.map(\.request), chunks.map(\.body))
+            // If one disk has drawn all that fit, the other still takes one.
+            let fitCount = 100_000 / chunks[0].request.sealedBytes
+            let storedCount = answers.count { $0 == .stored }
+            #expect((fitCount...fitCount + 1).contains(storedCount))
+            #expect(answers.count { $0 == .overloaded } == chunks.count - storedCount)
+
+            let more = (61...90).prefix(fitCount).map { TestChunk($0, plainBytes: 9_000) }
+            let later = await set.put(all: more.map(\.request), more.map(\.body))
+            #expect(later.allSatisfy { $0 == .stored })
+        }
+    }
+
+    @Test func `a hung disk that holds the whole budget doesn't stop the other`() {
+        var machine = self.machine
+        machine.settings.intakeBudgetBytes = 1
+        machine.runDisks { set in
+            self.first.state = .hung
+            await Self.putMore(set)
+            self.first.state = .working
+        }
+    }
+
     @Test func `a stalled client loop doesn't make the disk that it reads look hung`() {
         self.machine.runDisks { set in
             let (client, chunk) = (self.machine.node.environment.simulatedLoops[1], Self.chunks[0])
