@@ -204,6 +204,9 @@ package final class LeaseTable: Sendable {
     package func makeBasis(for exchange: APIExchange) -> Basis? {
         let (head, credential) = (exchange.head, exchange.requestClass.credential)
         if let key = exchange.requestClass.sessionKey {
+            // A leader of release 0.3.0 invalidates nothing when two-factor authentication is
+            // removed. The lease would then outlast that revocation by more than a second (P2).
+            guard self.access.metadata.cluster.isKnownToHave(.release04) else { return nil }
             // Most files are downloaded once, and a lease would only cost them time.
             let now = exchange.loop.now
             let last = self.state.withLock { state in

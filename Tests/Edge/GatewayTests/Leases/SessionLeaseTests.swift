@@ -96,6 +96,21 @@ import Testing
         }
     }
 
+    @Test func `a session gets no lease until the upgrade is confirmed`() throws {
+        var settings = SimulatedClusterSettings()
+        (settings.nodeCount, settings.release) = (1, .release03)
+        settings.buckets += [BucketName("ben")].compactMap { $0 }
+        try Testbed(settings).run { testbed in
+            let ben = try await APIClient(testbed, "ben")
+            try await ben.create("ben/a")
+            for _ in 0..<20 {
+                try await ben.get("/dav/ben/a")
+                try await ben.wait(.milliseconds(100))
+            }
+            expectEqual(try ben.metricSum(Self.hits), 0)
+        }
+    }
+
     @Test func `the access log names the user of each hit`() throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 1

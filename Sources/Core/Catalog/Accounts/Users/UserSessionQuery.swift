@@ -37,6 +37,6 @@ import Wire
     public let user: User
     /// Whether the user has two-factor authentication turned on.
     public private(set) var hasTwoFactor = false
-    /// Always `false`, but part of the format. An edge derives it from the `AccountPolicy`.
+    /// Always `false`, but release 0.3.0 expects it. An edge derives it from the `AccountPolicy`.
     public private(set) var needsTwoFactor = false
 }
