@@ -8,20 +8,20 @@ struct DriveMigrations: LeaderDuty {
     static let name = "drive migrations"
     private let lead: LeaderContext
     private var pass = MigrationPass()
-    private var passStarted: Instant
+    /// The count of `SlotChanges` before the pass began.
+    private var slotChanges: UInt64?
 
     private static let period: Duration = .seconds(5)
     private static let stepPause: Duration = .milliseconds(50)
-    /// A small restore may take the slots and give them back between two steps, unseen by the pass.
-    private static let repeatInterval: Duration = .seconds(3_600)
 
-    init(_ lead: LeaderContext) { (self.lead, self.passStarted) = (lead, lead.now) }
+    init(_ lead: LeaderContext) { self.lead = lead }
 
     mutating func defaultPause() -> Duration { Self.period }
 
     mutating func step() async throws(StoreError) -> Duration? {
-        if self.pass.isFinished, self.lead.now - self.passStarted >= Self.repeatInterval {
-            (self.pass, self.passStarted) = (MigrationPass(), self.lead.now)
+        let slotChanges = self.lead.state?.slotChanges.count
+        if slotChanges != self.slotChanges {
+            (self.pass, self.slotChanges) = (MigrationPass(), slotChanges)
         }
         let read = try await self.lead.read { [pass] (view) throws(StoreError) in
             var pass = pass

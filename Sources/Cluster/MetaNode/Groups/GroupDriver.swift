@@ -262,6 +262,7 @@ extension GroupState {
                     entry, from: self.evaluations[entry.index], reading: self.cachedRows)
                 try self.store.write(result.batch, .unlogged)
                 self.watch.note(result.batch)
+                self.slotChanges.note(result.invalidations)
                 if pinsViews, result.pinsView {
                     run.pins.append((entry.index, self.store.snapshot()))
                 }

@@ -18,6 +18,7 @@ package struct GroupState: Sendable {
     let watch = SlotWatch()
     let soleVoter = SoleVoter()
     let follower = FollowerStanding()
+    let slotChanges = SlotChanges()
 
     /// - Parameter invalidationsKept: The capacity of the invalidation feed, in names.
     init(

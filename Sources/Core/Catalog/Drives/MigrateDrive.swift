@@ -95,13 +95,14 @@ extension Drive {
 }
 
 /// Finds the drives of a group that await a `DriveMigration`. It stays at each until that is done.
+///
+/// Adopted slots may bring more such drives, so the caller must then begin a new pass.
 public struct MigrationPass: Sendable {
     private static let maxDrivesRead = 2_000
     private static let maxCommands = 64
 
-    /// The group's version and slots when the pass began. If either changes, it starts over.
+    /// The group's version when the pass began. If that changes, it starts over.
     private var version: ClusterVersion?
-    private var slots: SlotTally?
     /// The drive up to which none awaits a migration.
     private var last: BucketName?
     public private(set) var isFinished = false
@@ -110,9 +111,9 @@ public struct MigrationPass: Sendable {
 
     /// Reads some more drives, and returns the commands that are due for them.
     public mutating func due(in view: CatalogView) throws(StoreError) -> [MigrateDrive] {
-        let (version, slots) = (try view.clusterVersion(), try view.ownedSlots())
-        if version != self.version || slots != self.slots {
-            (self.version, self.slots, self.last) = (version, slots, nil)
+        let version = try view.clusterVersion()
+        if version != self.version {
+            (self.version, self.last) = (version, nil)
             self.isFinished = MigrationProgress().next(at: version) == nil
         }
         guard !self.isFinished else { return [] }
