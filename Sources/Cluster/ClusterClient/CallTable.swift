@@ -41,7 +41,7 @@ package enum CallTable {
                     MetaCallKind.signURL, MetaCallKind.generateBucketKey,
                     MetaCallKind.generateCredential, MetaCallKind.signIn, MetaCallKind.userCommand,
                     MetaCallKind.follow, MetaCallKind.readIndex, MetaCallKind.syncNotes,
-                    MetaCallKind.proposeShared, MetaCallKind.testConfig,
+                    MetaCallKind.proposeShared, MetaCallKind.testConfig, MetaCallKind.readPoint,
                 ],
                 commands: CommandTable.commands(proposedBy: .edge), queries: QueryTable.queries),
 

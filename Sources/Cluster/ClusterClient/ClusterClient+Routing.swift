@@ -82,7 +82,7 @@ extension ClusterClient {
         // `checkResend` looks for.
         var searchEnd = deadline
         if let timeout = self.settings.dataGroupTimeout, group != .system,
-            Call.self != ReadIndexRequest.self,
+            !Self.isReadIndex(Call.kind),
             self.state.withLock({ $0.routes.leader(of: group) }) == nil
         {
             searchEnd = min(deadline, self.environment.now + timeout)
@@ -275,9 +275,13 @@ extension ClusterClient {
         return Resend(lostLeader: lostLeader, queue: queue, position: position)
     }
 
+    private static func isReadIndex(_ kind: UInt16) -> Bool {
+        kind == MetaCallKind.readIndex || kind == MetaCallKind.readPoint
+    }
+
     private func answered(_ kind: UInt16, by route: GroupRoutes.Route, for group: GroupID) {
         // Some other calls are answered by any replica, or by a leader that has lost its quorum.
-        let hasQuorum = kind == MetaCallKind.propose || kind == MetaCallKind.readIndex
+        let hasQuorum = kind == MetaCallKind.propose || Self.isReadIndex(kind)
         let now = self.environment.now
         self.state.withLock { state in
             state.routes.answered(route, for: group)

@@ -35,6 +35,25 @@ import Wire
     }
 }
 
+/// Like `ReadIndexRequest`, for a follower that will answer from its own rows. It needs
+/// `ClusterVersion.release04`.
+@Wire package struct ReadPointRequest: LeaderCall {
+    package typealias Answer = ReadPoint
+    package static let kind = MetaCallKind.readPoint
+
+    package let group: GroupID
+    /// The follower. The leader has it apply the read index at once.
+    package let replica: NodeID
+}
+
+/// A read index, and the history in which it counts. After a restore from a snapshot, two logs may
+/// have different entries with the same index and even the same term.
+@Wire package struct ReadPoint: WireMessage, Equatable {
+    package let index: LogIndex
+    /// The chain hash of the log through `index`.
+    package let chain: UInt64
+}
+
 extension NameHash {
     /// Creates the hash by which an invalidation is sent to edges.
     package init(_ invalidation: Invalidation) {

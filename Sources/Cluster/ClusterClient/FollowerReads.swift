@@ -2,6 +2,7 @@ import Catalog
 import IORuntime
 import Primitives
 import Synchronization
+import Telemetry
 
 /// Answers clients' queries from this node's replica while another node leads (Raft thesis §6.4).
 ///
@@ -9,8 +10,8 @@ import Synchronization
 /// all answers, while its followers hold the same rows.
 ///
 /// **Invariant.** An answer comes from a state that has applied a read index which the leader
-/// confirmed after the query began. So it reflects every write acknowledged before. In any doubt
-/// there is no answer, and the caller asks the leader.
+/// confirmed after the query began, in the leader's own history (`ReadPoint`). So it reflects every
+/// write acknowledged before. In any doubt there is no answer, and the caller asks the leader.
 ///
 /// **Example.** Ada's upload is entry 57, and edge 2 has applied only 55 when she lists her folder
 /// there. The leader answers "57" to her and to everybody who asked meanwhile, and sends node 2
@@ -24,7 +25,7 @@ final class FollowerReads: Sendable {
     /// otherwise take two of the long round trips instead of one.
     private static let maxRoundDelay: Duration = .milliseconds(10)
 
-    private let rounds: ReadIndexRounds
+    private let rounds: ReadIndexRounds<ReadPoint>
     private let bypassedUntil = Mutex<[GroupID: Instant]>([:])
 
     init(on loop: any EventLoop) { self.rounds = ReadIndexRounds(on: loop) }
@@ -36,16 +37,17 @@ final class FollowerReads: Sendable {
         let (group, query) = (request.group, request.query)
         guard let replicas = client.responsiveReplicas,
             let before = replicas.followerIndex(of: group), Self.suitsFollower(request),
+            client.isKnownToHave(.release04),
             let loop = client.environment.loopRoles.currentClient,
             self.bypassedUntil.withLock({ $0[group] }).map({ $0 <= loop.now }) ?? true,
             self.rounds.delay(in: group) <= Self.maxRoundDelay, request.isWithinLimits,
-            let index = await self.readIndex(of: group, through: client, on: loop, by: deadline)
+            let point = await self.readPoint(of: group, through: client, on: loop, by: deadline)
         else { return nil }
         let span = min(Self.lagTimeout, deadline - loop.now)
         // No read index is below an entry that was applied before, unless a restore has taken the
-        // log back. The replica would then pass for current without the writes since the restore.
-        guard index >= before,
-            await replicas.awaitFollower(of: group, reaching: index, atMost: span, on: loop)
+        // log back. The replica would then answer with writes that the restore has undone.
+        guard point.index >= before,
+            await replicas.awaitFollower(of: group, reaching: point, atMost: span, on: loop)
         else {
             let end = loop.now + Self.bypassTime
             if !Task.isCancelled { self.bypassedUntil.withLock { $0[group] = end } }
@@ -56,7 +58,7 @@ final class FollowerReads: Sendable {
             found = await client.queryLocalDisk(query, in: group, on: loop, by: deadline)
         }
         // The state may have been replaced by an empty one meanwhile.
-        return found.flatMap { $0.applied >= index ? $0 : nil }
+        return found.flatMap { $0.applied >= point.index ? $0 : nil }
     }
 
     /// Returns whether a follower's answer is as good as the leader's.
@@ -76,20 +78,22 @@ final class FollowerReads: Sendable {
     }
 
     /// Returns `nil` after a failure, for which the call to the leader will find the right error.
-    private func readIndex(
+    private func readPoint(
         of group: GroupID, through client: ClusterClient, on loop: any EventLoop,
         by deadline: Instant
-    ) async -> LogIndex? {
-        let answer = OneShot<ReadIndexRounds.Answer>()
+    ) async -> ReadPoint? {
+        let answer = OneShot<Result<ReadPoint, ClusterError>>()
         self.rounds.join(group) {
             answer.send($0)
         } request: { (end) async throws(ClusterError) in
-            try await client.readIndex(of: group, for: client.node, deadline: end)
+            client.counters.readIndexes.add()
+            let request = ReadPointRequest(group: group, replica: client.node)
+            return try await client.callLeader(of: group, request, deadline: end)
         }
-        guard case .success(let index)? = await answer.receive(on: loop, by: deadline) else {
+        guard case .success(let point)? = await answer.receive(on: loop, by: deadline) else {
             return nil
         }
-        return index
+        return point
     }
 }
 

@@ -58,9 +58,10 @@ package protocol LocalReplicas: Sendable {
     /// follows a leader whose history is known to be its own. Never blocks.
     func followerIndex(of group: GroupID) -> LogIndex?
 
-    /// Waits until `followerIndex` has reached an index, and returns whether it has.
+    /// Waits until `followerIndex` has reached a read index. Returns whether it has, and is known
+    /// to have applied the same entries as the leader.
     func awaitFollower(
-        of group: GroupID, reaching index: LogIndex, atMost span: Duration, on loop: any EventLoop
+        of group: GroupID, reaching point: ReadPoint, atMost span: Duration, on loop: any EventLoop
     ) async -> Bool
 
     /// Answers from memory. Never blocks.

@@ -51,6 +51,7 @@ package enum MetaCallKind {
     package static let rowPage: UInt16 = 0x0135
     package static let follow: UInt16 = 0x0140
     package static let readIndex: UInt16 = 0x0141
+    package static let readPoint: UInt16 = 0x0142
     package static let syncNotes: UInt16 = 0x0150
     package static let relay: UInt16 = 0x01a0
     package static let storeWork: UInt16 = 0x0153

@@ -7,12 +7,12 @@ import Synchronization
 ///
 /// A request that is in flight may miss a write that was acknowledged after it left. So a reader
 /// joins the next *round*, which leaves at once if none is in flight (`RequestCoalescer`).
-package final class ReadIndexRounds: Sendable {
-    package typealias Answer = Result<LogIndex, ClusterError>
+package final class ReadIndexRounds<Index: Sendable>: Sendable {
+    package typealias Answer = Result<Index, ClusterError>
     package typealias Waiter = @Sendable (Answer) -> Void
 
     /// The timeout for one round.
-    private static let timeout: Duration = .seconds(2)
+    private static var timeout: Duration { .seconds(2) }
 
     private struct Group: Sendable {
         var rounds = RequestCoalescer<Waiter>()
@@ -32,7 +32,7 @@ package final class ReadIndexRounds: Sendable {
     ///   any other, so all must do the same.
     package func join(
         _ group: GroupID, waiter: @escaping Waiter,
-        request: @escaping @Sendable (Instant) async throws(ClusterError) -> LogIndex
+        request: @escaping @Sendable (Instant) async throws(ClusterError) -> Index
     ) {
         guard self.groups.withLock({ $0[group, default: Group()].rounds.join(waiter) }) else {
             return

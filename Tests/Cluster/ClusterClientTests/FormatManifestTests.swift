@@ -9,7 +9,7 @@ import Testing
     /// The formats that each version after the first introduced.
     private static let added: [UInt16: [String]] = [
         4: ["kind 115", "kind 116", "kind 117", "kind 1a0", "kind 402", "kind 403"],
-        5: ["kind 135", "kind 404", "kind 405", "kind 406"],
+        5: ["kind 135", "kind 142", "kind 404", "kind 405", "kind 406"],
     ]
 
     @Test func `a call changes only with a new cluster version`() throws {

@@ -42,9 +42,12 @@ private struct ThreeReplicas {
     let lookup: ObjectQuery
     private let answers: Answers
 
-    static func run(_ scenario: @escaping @Sendable (Self) async throws -> Void) throws {
+    static func run(
+        release: ClusterVersion = .supported.upperBound,
+        _ scenario: @escaping @Sendable (Self) async throws -> Void
+    ) throws {
         var settings = SimulatedClusterSettings()
-        settings.nodeCount = 3
+        (settings.nodeCount, settings.release) = (3, release)
         try Testbed(settings).run { try await scenario(Self($0)) }
     }
 
@@ -195,6 +198,25 @@ private struct ThreeReplicas {
             let size = try await first
             expectEqual(size, 100)
             for _ in 0..<20 { expectEqual(try await world.sizeOnceAvailable(), 100) }
+        }
+    }
+
+    @Test func `only the leader answers until the upgrade is confirmed`() throws {
+        try ThreeReplicas.run(release: .release03) { world in
+            expectEqual(try await world.size(), 1)
+            expectEqual(world.counts, [0, 1])
+        }
+    }
+
+    @Test(.ci) func `a follower doesn't answer for a slot that has moved away`() throws {
+        try ThreeReplicas.run { world in
+            expectEqual(try await world.size(), 1)
+            try await world.testbed.moveBucket()
+            try await world.put(size: 2)
+            let before = world.counts
+            let error = await #expect(throws: ClusterError.self) { try await world.size() }
+            expectTrue("\(error as Any)".contains("does not own the slot"), "\(error as Any)")
+            expectEqual(zip(world.counts, before).map { $0 - $1 }, [1, 0])
         }
     }
 

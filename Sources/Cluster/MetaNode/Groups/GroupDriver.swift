@@ -252,6 +252,7 @@ extension GroupState {
         invalidated.reserveCapacity(entries.count)
         self.feed.begin(at: applied)
         defer {
+            self.follower.applied(run.outcomes)
             self.feed.take(invalidated)
             self.evaluations.remove(through: run.through)
         }

@@ -53,8 +53,8 @@ extension MetaNode {
                 let answer = await self.answer(
                     try FollowRequest(decoding: request.head), on: self.loop)
                 return .response(PeerResponse(fitting: answer.encoded))
-            case MetaCallKind.readIndex:
-                return try await request.serve { try await self.commitIndex($0) }
+            case MetaCallKind.readIndex, MetaCallKind.readPoint:
+                return try await self.answerReplicaCall(request, from: peer)
             case MetaCallKind.signIn:
                 return try await request.serve {
                     try await self.secrets.signIns.answer($0, on: self)
@@ -93,6 +93,9 @@ extension MetaNode {
         async throws -> PeerReply
     {
         switch request.kind {
+        case MetaCallKind.readIndex:
+            return try await request.serve { try await self.commitIndex($0) }
+        case MetaCallKind.readPoint: return try await request.serve { try await self.readPoint($0) }
         case MetaCallKind.rowPage:
             let page = await RowPageCalls.answer(
                 try RowPageRequest(decoding: request.head), on: self)

@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import Consensus
 import IORuntime
 import OrderedStorage
 import PeerTransport
@@ -174,6 +175,17 @@ extension MetaNode {
         let follower = request.replica ?? self.node
         return try await self.readIndex(of: request.group, for: follower, by: deadline).get()
     }
+
+    /// Like `commitIndex`, with the hash of the log through that index.
+    func readPoint(_ request: ReadPointRequest) async throws -> ReadPoint {
+        let index = try await self.readIndex(of: request.group, for: request.replica).get()
+        // If the entry has left memory meanwhile, a later committed one serves as well.
+        guard let driver = self.groups[request.group], driver.replica.commit >= index,
+            let anchor = driver.replica.anchor(at: index)
+                ?? driver.replica.anchor(at: driver.replica.commit)
+        else { throw GroupRefusal.notLeader(hint: nil) }
+        return ReadPoint(index: anchor.index, chain: anchor.chain)
+    }
 }
 
 extension MetaNode: LocalReplicas {
@@ -269,10 +281,12 @@ extension MetaNode: LocalReplicas {
     }
 
     package nonisolated func awaitFollower(
-        of group: GroupID, reaching index: LogIndex, atMost span: Duration, on loop: any EventLoop
+        of group: GroupID, reaching point: ReadPoint, atMost span: Duration, on loop: any EventLoop
     ) async -> Bool {
-        _ = await self.states[group]?.feed.wait(for: index, atMost: span, on: loop)
-        return self.followerIndex(of: group).map { $0 >= index } ?? false
+        guard let state = self.states[group] else { return false }
+        _ = await state.feed.wait(for: point.index, atMost: span, on: loop)
+        return state.follower.hasApplied(point)
+            && self.followerIndex(of: group).map { $0 >= point.index } ?? false
     }
 
     package nonisolated func answerFromMemory(

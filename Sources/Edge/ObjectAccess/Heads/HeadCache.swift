@@ -63,7 +63,7 @@ package final class HeadCache: Sendable {
 
     private let environment: any Environment
     private let cluster: ClusterClient
-    private let rounds: ReadIndexRounds
+    private let rounds: ReadIndexRounds<LogIndex>
     private let counters: HeadCounters
     package let boundedAge: Duration
     private let state: Mutex<State>
@@ -223,7 +223,7 @@ package final class HeadCache: Sendable {
         if let local { return local }
         while true {
             self.follow(group)
-            let answer: ReadIndexRounds.Answer = await withUnsafeContinuation { waiter in
+            let answer: Result<LogIndex, ClusterError> = await withUnsafeContinuation { waiter in
                 self.rounds.join(group) {
                     waiter.resume(returning: $0)
                 } request: { (end) async throws(ClusterError) in

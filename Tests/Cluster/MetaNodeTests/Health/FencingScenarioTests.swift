@@ -149,6 +149,41 @@ struct FencingScenarioTests {
         }
     }
 
+    @Test func `a follower accepts a read index only from its own history, and unless fenced`()
+        throws
+    {
+        let world = try MetaWorld(seed: 41, nodes: 3)
+        try world.run {
+            try await Self.create(1..<4, in: world, through: world.machines[0])
+            let follower = try await Self.follower(in: world)
+            let others = world.nodes.filter { $0 != world.nodes[follower.index] }
+            let meta = try #require(world.process(follower)?.meta)
+            try await world.wait("its history is confirmed") {
+                meta.followerIndex(of: Self.group) != nil
+            }
+            let end = try await Self.anchor(on: follower, in: world)
+            // As during a pause, no message arrives that could make it doubt its history.
+            world.simulator.network.isolate(follower)
+            let accepted = try await world.ask(follower) { process -> [Bool] in
+                func accepts(chain: UInt64) async -> Bool {
+                    await meta.awaitFollower(
+                        of: Self.group, reaching: ReadPoint(index: end.index, chain: chain),
+                        atMost: .milliseconds(1), on: meta.loop)
+                }
+                let ofRestoredLog = await accepts(chain: end.chain ^ 1)
+                let ofOwnLog = await accepts(chain: end.chain)
+                Self.contradict(
+                    process, by: others, at: end.index, ReplicaDigest(state: 1, log: end.chain))
+                for _ in 0..<100 where meta.counters.fences.value == 0 {
+                    try? await meta.loop.sleep(for: .milliseconds(1))
+                }
+                return [ofRestoredLog, ofOwnLog, await accepts(chain: end.chain)]
+            }
+            expectEqual(accepted, [false, true, false])
+            world.simulator.network.heal()
+        }
+    }
+
     @Test func `fencing does not disturb a pending halt`() throws {
         let world = try MetaWorld(seed: 42, nodes: 3)
         try world.run {
