@@ -90,6 +90,35 @@ extension RevocationTests {
         }
     }
 
+    @Test(.ci, arguments: [40_000, 100_000])
+    func `a file that is purged while a selection is read fails alone`(size: Int) throws {
+        try Testbed(ContentCalls.settings).run(within: .seconds(900)) { testbed in
+            let ada = try await APIClient(testbed, "ada")
+            let ben = try await APIClient(testbed, "ben")
+            try await ada.create(["a.bin", "b.bin", "c/d.bin"], in: "ada/docs") {
+                String(repeating: $0, count: size / 5)
+            }
+            let (folder, gone) = (try await ada.id("ada/docs"), try await ada.id("ada/docs/a.bin"))
+            try await ada.grant("viewer", on: folder, to: "ben")
+            let ids = try await ben.get("files/\(folder)/children").list("files")
+                .compactMap { $0["id"] }
+            ContentCalls.slowDownDisks(testbed)
+            let id = try await ben.expect(
+                202, "POST jobs", ["kind": "copy", "items": .array(ids), "parent_id": "ben:1"]
+            ).string("id")
+            try await ben.wait(.milliseconds(200))
+            try await ada.call("DELETE", "/v1/files/\(gone)")
+            try await ada.call("DELETE", "/v1/trash/\(gone)")
+            ContentCalls.slowDownDisks(testbed, to: .microseconds(20))
+            try await ben.eventually {
+                try await ben.get("jobs/\(id)").string("status") != "running"
+            }
+            let detail = try await ben.get("jobs/\(id)").string("detail")
+            expectTrue(detail.hasPrefix("Copied 2 of 3") && detail.contains("“a.bin”"), detail)
+            try await expectEqual(ben.names(in: "ben:1"), ["b.bin", "c"])
+        }
+    }
+
     /// Lets ben copy a folder of ada's to his drive, and acts while its one large file is read.
     private static func checkJob(_ event: JobEvent, _ settings: SimulatedClusterSettings) throws {
         try Testbed(settings).run(within: .seconds(900)) { testbed in

@@ -94,20 +94,29 @@ struct ContentTransfer: Sendable {
             while results.contains(where: { $0 == nil }) {
                 let round = try await self.nextRound(of: files, &results)
                 let ends = try await self.copy(round.map { files[$0] })
-                // A finding in one file stops all readers. The next lookup shows which it was.
-                let isRepeated = repeatsLeft > 0 && ends.contains(where: Self.wasStoppedByFinding)
+                // The next lookup shows which file it was, and fails only that.
+                let isRepeated = repeatsLeft > 0 && ends.contains(where: self.wasStoppedByOneFile)
                 if isRepeated { repeatsLeft -= 1 }
                 for (index, end) in zip(round, ends)
-                where !isRepeated || !Self.wasStoppedByFinding(end) { results[index] = end }
-                for case .failure(let error) in ends
+                where !isRepeated || !self.wasStoppedByOneFile(end) { results[index] = end }
+                for case .failure(let error)? in round.map({ results[$0] })
                 where !(error is ExpiredVersionError) && CopyJob.isFatal(error) { throw error }
             }
             return results.compactMap { $0 }
         } catch { return results.map { $0 ?? .failure(error) } }
     }
 
-    private static func wasStoppedByFinding(_ end: Result<LocatedItem, any Error>) -> Bool {
-        if case .revoked(.quarantined)? = end.failure as? Denial { true } else { false }
+    /// Returns whether the readers' common check has failed for a reason that may concern only one
+    /// file of the round: a virus was found in it, or it was purged or can no longer be seen.
+    private func wasStoppedByOneFile(_ end: Result<LocatedItem, any Error>) -> Bool {
+        // A denial of the whole job or request is final.
+        if case .request(let authorization) = self.drives.authority, authorization.denial != nil {
+            return false
+        }
+        return switch end.failure as? Denial {
+        case .revoked(.quarantined)?, .revoked(.invisibleItem)?: true
+        case _: false
+        }
     }
 
     /// Returns the first files without a result that fit into the target together. An old version
