@@ -23,12 +23,16 @@ struct CopyBatch: Sendable {
         fileprivate(set) var precondition = ItemPrecondition.absent
     }
 
-    /// What has become of a file.
+    /// What has become of a file, or of a folder in a `FolderBatch`.
     struct End: Sendable {
         /// The copy, if there is one, even if it lacks old versions.
         let created: ItemNumber?
         /// The copy if it is complete, so that a move may delete the original.
         let result: Result<ItemNumber, any Error>
+        /// The item below a folder at which its copy has failed.
+        var failedName: ItemName?
+        /// The files that a folder's copy lacks, if that is its only fault.
+        var skipped = SkippedFiles()
     }
 
     let job: DriveJob

@@ -10,6 +10,7 @@ import Primitives
 /// goes on after a failure that concerns only that part, such as a name that is taken.
 ///
 /// Files go through each step in a `CopyBatch`, whether they are selected, in a folder, or alone.
+/// Folders go in a `FolderBatch`.
 ///
 /// For example, ada moves 120 photos to a team, whose drive is full after 57. Those are in the
 /// team's drive and in her trash, and the job's error names the 58th. If its edge had crashed
@@ -31,11 +32,10 @@ struct CopyJob: Sendable {
         var created: ItemNumber?
         /// Whether the copy is complete, so that a move may have deleted the source.
         var isCopied = false
-        /// The other files of its batch whose deletion has failed without a refusal.
+        /// The other parts of its batch whose deletion has failed without a refusal.
         var othersInDoubt = 0
         /// The item at which it has failed, if that is below its source.
         var failedName: ItemName?
-        var skipped = SkippedFiles()
     }
 
     /// Why a part has failed.
@@ -117,7 +117,7 @@ struct CopyJob: Sendable {
             note(ends)
             let groups =
                 self.batch(of: job).split(items.filter { !$0.isFolder }) { $0 }
-                + items.filter(\.isFolder).map { [$0] }
+                + FolderBatch.split(items.filter(\.isFolder))
             guard let first = groups.first, reported?.isFatal != true else { continue }
             // The others are looked up again in their turn, which may be hours later.
             waiting.insert(contentsOf: groups.dropFirst().map { $0.map(\.number) }, at: 0)
@@ -156,7 +156,7 @@ struct CopyJob: Sendable {
         return (items, ends)
     }
 
-    /// Copies or moves a batch of selected files, or one folder.
+    /// Copies or moves a batch of selected files, or of folders.
     private func run(selected items: [Item], of job: DriveJob) async -> [PartEnd] {
         let allowed = await items.tryingTwice { (items: [Item]) in
             let drive = try await self.drive(job.source.drive)
@@ -213,15 +213,14 @@ struct CopyJob: Sendable {
         } catch { return .failure(await self.fail(job, with: error, after: Progress())) }
     }
 
-    /// Copies a batch of files or one folder, and then deletes the originals of a move.
+    /// Copies a batch of files or of folders, and then deletes the originals of a move.
     private func run(_ parts: [Part]) async -> [Result<ItemNumber, Failure>] {
         guard let first = parts.first else { return [] }
-        if first.item.isFolder { return [await self.run(first.job, folder: first.item)] }
-        let ends = await self.batch(of: first.job).copy(
-            parts.map { CopyBatch.Entry(item: $0.item, place: Self.place(of: $0.job)) })
+        let ends = await self.copy(parts, with: self.batch(of: first.job))
         let copied = await zip(parts, ends).map { part, end in end.result.map { _ in part } }
             .continuing { parts in
-                try await self.report(parts.map(\.item))
+                // A folder's items were counted as they were copied.
+                if !first.item.isFolder { try await self.record.report(copied: parts.map(\.item)) }
                 return parts.map { .success($0) }
             }
         let done = await copied.continuing { parts -> [Result<Void, any Error>] in
@@ -241,32 +240,26 @@ struct CopyJob: Sendable {
                 try done[index].get()
                 return .success(try ends[index].result.get())
             } catch {
+                let (job, end) = (parts[index].job, ends[index])
+                if end.skipped.first != nil {
+                    let text = await self.finish(job, without: end.skipped)
+                    return .failure(Failure(error: error, text: text))
+                }
                 let progress = Progress(
-                    created: ends[index].created, isCopied: inDoubt[index], othersInDoubt: others)
-                return .failure(await self.fail(parts[index].job, with: error, after: progress))
+                    created: end.created, isCopied: inDoubt[index], othersInDoubt: others,
+                    failedName: end.failedName)
+                return .failure(await self.fail(job, with: error, after: progress))
             }
         }
     }
 
-    private static func place(of job: DriveJob) -> ItemPath {
-        ItemPath(from: job.target.number, [job.name])
-    }
-
-    private func run(_ job: DriveJob, folder: Item) async -> Result<ItemNumber, Failure> {
-        var progress = Progress()
-        do {
-            let copy = try await self.copy(job, folder: folder, &progress)
-            if let verdict = progress.skipped.first?.verdict {
-                let text = await self.finish(job, without: progress.skipped)
-                return .failure(Failure(error: Denial.partial(.quarantined(verdict)), text: text))
-            }
-            progress.isCopied = true
-            guard job.isMove else { return .success(copy) }
-            try await self.drives.deleteMoved(
-                job.source, unchangedSince: job.sourceChange, by: try await self.current(),
-                isMoved: job.isMarked)
-            return .success(copy)
-        } catch { return .failure(await self.fail(job, with: error, after: progress)) }
+    private func copy(_ parts: [Part], with batch: CopyBatch) async -> [CopyBatch.End] {
+        let entries = parts.map { job, item in
+            CopyBatch.Entry(item: item, place: ItemPath(from: job.target.number, [job.name]))
+        }
+        guard parts.first?.item.isFolder == true else { return await batch.copy(entries) }
+        var folders = FolderBatch(entries, batch, self.record)
+        return await folders.copy()
     }
 
     /// Cleans up after an error, and words it.
@@ -313,114 +306,5 @@ struct CopyJob: Sendable {
             guard try await self.record.write() else { return copy.remainder }
             return try await copy.remove()
         } catch { return copy.remainder }
-    }
-
-    // MARK: Folders
-
-    private func copy(
-        _ job: DriveJob, folder source: Item, _ progress: inout Progress
-    ) async throws -> ItemNumber {
-        let (place, isResumed) = (Self.place(of: job), self.record.isResumed)
-        // An existing folder can be ours only if this job was resumed from another edge. The client
-        // may also have repeated its request after the crash, and be working in a new one.
-        if isResumed, job.isMarked {
-            do {
-                let present = try await self.drive(job.target.drive).find(place).item
-                guard present.job?.id == job.id else { throw DriveRefusal.nameTaken }
-            } catch DriveRefusal.noSuchItem {
-                // The previous edge didn't get that far.
-            }
-        }
-        let folder = try await self.createFolders([(source, place)], job, mayExist: isResumed)[0]
-            .get()
-        if !isResumed { progress.created = folder }
-        try await self.report([source])
-        try await self.copyContents(into: folder, job, &progress)
-        return folder
-    }
-
-    /// Walks the source, and lets the entries of small folders share a batch.
-    private func copyContents(
-        into folder: ItemNumber, _ job: DriveJob, _ progress: inout Progress
-    ) async throws {
-        var walk = DriveWalk(
-            job.source.number, named: "", in: job.source.drive, for: self.live, self.drives)
-        var waiting: [DriveWalk.Entry] = []
-        while true {
-            let entries = try await walk.next(deadline: self.drives.stepDeadline)
-            // An item that has moved may replace an earlier one's copy, which must be there first.
-            if entries.first?.hasMoved ?? true {
-                try await self.copy(exchange(&waiting, with: []), into: folder, job, &progress)
-            }
-            if entries.isEmpty { return }
-            // The content is looked up again, and manifests can be large.
-            waiting += entries.map {
-                DriveWalk.Entry(path: $0.path, item: $0.item, object: nil, hasMoved: $0.hasMoved)
-            }
-            if waiting.count >= CatalogLimits.filesPerCommand || !walk.isListing {
-                try await self.copy(exchange(&waiting, with: []), into: folder, job, &progress)
-            }
-        }
-    }
-
-    private func report(_ copied: [Item]) async throws {
-        try await self.record.report { job in
-            // A resumed selection may count some items twice.
-            let limit = job.selectedCount > 0 ? (job.totalItems, job.totalBytes) : (.max, .max)
-            let bytes = copied.reduce(0) { $0 + ($1.file?.head.size ?? 0) }
-            job.items = min(job.items + UInt64(copied.count), limit.0)
-            job.bytes = min(job.bytes + bytes, limit.1)
-        }
-    }
-
-    private func copy(
-        _ entries: [DriveWalk.Entry], into folder: ItemNumber, _ job: DriveJob,
-        _ progress: inout Progress
-    ) async throws {
-        // Folders come first, so that an owner-only one has its flag before it has files.
-        for group in entries.filter(\.item.isFolder).batches(of: CatalogLimits.filesPerCommand) {
-            let results = await group.tryingTwice { (group: [DriveWalk.Entry]) in
-                try await self.createFolders(
-                    group.map { ($0.item, $0.place(below: folder)) }, job, mayExist: true)
-            }
-            try await self.note(results, of: group, &progress)
-        }
-        let batch = self.batch(of: job)
-        for group in batch.split(entries.filter { !$0.item.isFolder }, item: \.item) {
-            let ends = await batch.copy(
-                group.map {
-                    CopyBatch.Entry(
-                        item: $0.item, place: $0.place(below: folder), hasMoved: $0.hasMoved)
-                })
-            try await self.note(ends.map(\.result), of: group, &progress)
-        }
-    }
-
-    /// Counts what a batch has copied or skipped, and throws its first other error.
-    private func note(
-        _ results: [Result<ItemNumber, any Error>], of entries: [DriveWalk.Entry],
-        _ progress: inout Progress
-    ) async throws {
-        var copied: [Item] = []
-        var failure: (name: ItemName, error: any Error)?
-        for (entry, result) in zip(entries, results) {
-            switch result {
-            case .success: copied.append(entry.item)
-            case .failure(Denial.quarantined(let verdict)): try progress.skipped.add(entry, verdict)
-            case .failure(let error): failure = failure ?? (entry.item.name, error)
-            }
-        }
-        try await self.report(copied)
-        guard let failure else { return }
-        progress.failedName = failure.name
-        throw failure.error
-    }
-
-    private func createFolders(
-        _ folders: [(source: Item, place: ItemPath)], _ job: DriveJob, mayExist: Bool
-    ) async throws -> [Result<ItemNumber, any Error>] {
-        await self.drives.createFolders(
-            folders, in: job.target.drive, by: try await self.current(), createsParents: mayExist
-        ).map { $0.map(\.item.number) }
     }
 }

@@ -101,8 +101,8 @@ extension DriveAccess {
                 isMoved: isMoved))
     }
 
-    /// Does what `deleteMoved` does for each of some items. Files that have no share to revoke take
-    /// one command together.
+    /// Does what `deleteMoved` does for each of some items. Files and small folders that have no
+    /// share to revoke take one command together.
     ///
     /// - Parameter isMoved: Whether the cluster has `DeleteItem.isMoved`. Without it, each item
     ///   goes alone, since a deletion can't yet be told to spare a shared file.
@@ -111,9 +111,10 @@ extension DriveAccess {
         by subject: Subject, isMoved: Bool
     ) async -> [Result<Void, any Error>] {
         let mover = subject.moving(outOf: drive)
-        // The shares below a folder must be revoked first.
-        let files = originals.indices.filter { isMoved && !originals[$0].item.isFolder }
-        let deletions = files.map { index -> ChangeItems.Change in
+        let small = originals.indices.filter {
+            isMoved && originals[$0].item.treeCount <= DeleteItem.maxItemsSearched
+        }
+        let deletions = small.map { index -> ChangeItems.Change in
             .delete(
                 DeleteItem(
                     ItemPath(from: originals[index].item.number), in: drive, by: mover,
@@ -121,7 +122,7 @@ extension DriveAccess {
                     requiresUnshared: true))
         }
         let results = await self.change(all: deletions, deadline: self.stepDeadline)
-        let known = Dictionary(uniqueKeysWithValues: zip(files, results))
+        let known = Dictionary(uniqueKeysWithValues: zip(small, results))
         return await originals.indices.concurrentResults(limit: CopyJob.maxConcurrency) {
             (index) async throws in
             if let result = known[index], result.failure as? DriveRefusal != .shared {

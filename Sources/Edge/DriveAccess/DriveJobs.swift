@@ -269,5 +269,5 @@ package struct DriveJobs: Sendable {
 
 extension Item {
     /// The number of items that a copy of this one has.
-    fileprivate var treeCount: UInt64 { (self.sums.map { $0.files + $0.folders } ?? 0) + 1 }
+    var treeCount: UInt64 { (self.sums.map { $0.files + $0.folders } ?? 0) + 1 }
 }

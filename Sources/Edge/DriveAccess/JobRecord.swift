@@ -115,6 +115,17 @@ final class JobRecord: Sendable {
         }
     }
 
+    /// Like `report`, for items that have been copied.
+    func report(copied: [Item]) async throws {
+        try await self.report { job in
+            // A resumed selection may count some items twice.
+            let limit = job.selectedCount > 0 ? (job.totalItems, job.totalBytes) : (.max, .max)
+            let bytes = copied.reduce(0) { $0 + ($1.file?.head.size ?? 0) }
+            job.items = min(job.items + UInt64(copied.count), limit.0)
+            job.bytes = min(job.bytes + bytes, limit.1)
+        }
+    }
+
     /// Changes the progress that the next write records.
     func update(_ change: (inout DriveJob) -> Void) {
         self.state.withLock { change(&$0.job) }

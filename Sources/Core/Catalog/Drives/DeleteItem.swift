@@ -16,8 +16,12 @@ import Wire
     public private(set) var precondition: ItemPrecondition = .none
     /// Whether it is the original of a move to another drive. See `HistoryAllowance`.
     public private(set) var isMoved = false
-    /// Whether to refuse an item that itself has a grant or a link.
+    /// Whether to refuse an item that itself has a grant or a link. With `isMoved`, a folder is
+    /// also refused if an item below it has one, or if it has more than `maxItemsSearched` items.
     public var requiresUnshared = false
+
+    /// The items in a moved folder and its trash that `requiresUnshared` examines at most.
+    public static let maxItemsSearched = CatalogLimits.filesPerCommand
 
     public func apply(to tree: DriveTree) throws -> DriveOutcome {
         let found = try tree.view.find(self.path)
@@ -26,7 +30,7 @@ import Wire
         guard self.expected.holds(for: item), self.precondition.holds(for: item) else {
             throw DriveRefusal.changed
         }
-        if self.requiresUnshared, try tree.hasShareOrLink(item) { throw DriveRefusal.shared }
+        if self.requiresUnshared, try self.mayBeShared(item, in: tree) { throw DriveRefusal.shared }
         var (top, folders) = (item, found.folders)
         while self.prunesImplicitParents, let folder = folders.last, folder.isOnlyFor(top) {
             // Pruning a shared folder would take it away from those with whom it is shared.
@@ -43,6 +47,22 @@ import Wire
         let deleted = try tree.delete(top, in: folders, by: self.subject.user)
         if tree.atomicSave.isRedundantBackup(top) { tree.markPurged(deleted) }
         return try tree.report(deleted, in: folders, for: self.subject, as: .deleted)
+    }
+
+    private func mayBeShared(_ top: Item, in tree: DriveTree) throws(StoreError) -> Bool {
+        var (pending, count) = ([top], 0)
+        while let item = pending.popLast() {
+            if try tree.hasShareOrLink(item) { return true }
+            guard self.isMoved, item.isFolder else { continue }
+            // The links of a deleted child would work again once both are restored.
+            let rows = tree.entry.view.scan(Tables.contents(of: item.number, in: self.drive))
+            while let row = try rows.next() {
+                count += 1
+                guard count <= Self.maxItemsSearched else { return true }
+                pending.append(try row.value())
+            }
+        }
+        return false
     }
 }
 

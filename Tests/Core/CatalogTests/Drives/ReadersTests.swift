@@ -172,4 +172,19 @@ extension DriveWorld {
         }
         expectEqual(refusals, [.shared, .shared, nil])
     }
+
+    @Test func `a moved folder counts as shared if anything in it or its trash is`() throws {
+        let world = try DriveWorld()
+        try world.create("a/in/granted", "b/in/linked", "c/linked", "d/in/plain")
+        try world.share("a/in/granted", with: "cyd")
+        try world.link("b/in/linked")
+        try world.link("c/linked", token: 2)
+        try world.change(DeleteItem(path("c/linked"), in: world.drive, by: ada))
+        let refusals = try ["a", "b", "c", "d"].map { folder in
+            let delete = DeleteItem(
+                path(folder), in: world.drive, by: ada, isMoved: true, requiresUnshared: true)
+            return Self.refusal(try world.send(delete))
+        }
+        expectEqual(refusals, [.shared, .shared, .shared, nil])
+    }
 }

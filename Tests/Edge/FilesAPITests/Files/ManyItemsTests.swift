@@ -33,14 +33,17 @@ private final class ItemWork: Sendable {
     }
 
     /// Expects that an operation takes a few commands and queries for each batch of its files.
-    func expectBatches(_ name: String, of count: Int, _ work: () async throws -> Void) async throws
-    {
+    ///
+    /// - Parameter walks: The number of folders that are walked, with three queries each.
+    func expectBatches(
+        _ name: String, of count: Int, walks: Int = 0, _ work: () async throws -> Void
+    ) async throws {
         self.counts.withLock { $0 = (0, 0) }
         try await work()
         let (commands, queries) = self.counts.withLock { $0 }
         let batches = count / CatalogLimits.filesPerCommand + 1
         expectTrue((1...4 + 5 * batches).contains(commands), "\(name): \(commands) commands")
-        expectTrue(queries <= 24 + 8 * batches, "\(name): \(queries) queries")
+        expectTrue(queries <= 24 + 8 * batches + 3 * walks, "\(name): \(queries) queries")
     }
 }
 
@@ -124,6 +127,67 @@ extension APIClient {
             for path in ["crew/39.bin", "crew/b/39.bin"] {
                 expectEqual(try await ben.content(path), "39.bin")
             }
+        }
+    }
+
+    @Test(.ci) func `selected folders share their commands`() throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            try await ada.createTeam((ben, "editor"))
+            let count = 40
+            try await ben.create((0..<count).map { "\($0)/x.bin" }, in: "ben/a")
+            let copy = try await ben.expect(201, "POST folders", ["path": "ben/b"]).string("id")
+            let (work, ids) = (try ItemWork(of: ben), try await ben.ids(in: "ben/a"))
+            for action in ["delete", "restore"] {
+                try await work.expectBatches(action, of: count) {
+                    expectEqual(try await ben.apply(action, to: ids), ids.map { _ in 200 })
+                }
+            }
+            for (kind, target) in [("copy", copy), ("move", "crew:1")] {
+                try await work.expectBatches(kind, of: 2 * count, walks: count) {
+                    try await ben.run(kind, ids, into: target)
+                        .has(["status": "finished", "items": .integer(2 * count)])
+                }
+            }
+            try await ben.get("files?path=ben/a").has(["files": 0, "folders": 0])
+            for folder in ["ben/b", "crew"] {
+                try await ben.get("files?path=\(folder)").has(["files": .integer(count)])
+                expectEqual(try await ben.content("\(folder)/39/x.bin"), "39/x.bin")
+            }
+        }
+    }
+
+    @Test func `each of the selected folders moves whole or stays, and loses its links`() throws {
+        try APIClient.run(nodeCount: 1) { ada, _ in
+            try await ada.createTeam((ada, "manager"))
+            let files = ["a", "b", "c", "d", "e"].flatMap { ["\($0)/1.bin", "\($0)/2.bin"] }
+            try await ada.create(files, in: "crew/all") { _ in "0123456789" }
+            let (top, linked) = (
+                try await ada.id("crew/all/a"), try await ada.id("crew/all/a/1.bin")
+            )
+            _ = try await ada.link(linked)
+            try await ada.expect(201, "POST folders", ["path": "ada/b"])
+            try await ada.expect(204, "PATCH users/ada", ["quota_bytes": 55])
+            let job = try await ada.run("move", ada.ids(in: "crew/all"), into: "ada:1")
+            expectTrue(job.string("detail").hasPrefix("Moved 2 of 5"), job.string("detail"))
+            try await expectEqual(ada.names(in: "ada:1"), ["a", "b", "c"])
+            try await ada.get("files?path=ada").has(["files": 4])
+            try await expectEqual(ada.names(in: ada.id("crew/all")), ["b", "d", "e"])
+            try await ada.expect(200, "POST trash/\(top)/restore")
+            try await ada.get("files/\(linked)/links").has(["links": []])
+        }
+    }
+
+    @Test func `a selected folder moves out of another selected one`() throws {
+        try APIClient.run(nodeCount: 1) { ada, ben in
+            try await ada.createTeam((ben, "editor"))
+            try await ben.create(["x.bin", "inner/y.bin"], in: "ben/outer")
+            let (inner, outer) = (
+                try await ben.id("ben/outer/inner"), try await ben.id("ben/outer")
+            )
+            try await ben.run("move", [.text(inner), .text(outer)], into: "crew:1")
+                .has(["status": "finished"])
+            try await expectEqual(ben.names(in: "crew:1"), ["inner", "outer"])
+            try await ben.get("files?path=crew").has(["files": 2])
         }
     }
 
