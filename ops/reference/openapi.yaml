@@ -1892,6 +1892,10 @@ paths:
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 1000}}
         - {$ref: "#/components/parameters/cursor"}
         - {$ref: "#/components/parameters/fields"}
+        - name: only_folders
+          in: query
+          schema: {type: boolean, default: false}
+          description: Leave out files. Until the drive is indexed after an upgrade, a page may be empty although more follow
       responses:
         "200":
           description: One page

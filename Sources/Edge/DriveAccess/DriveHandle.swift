@@ -1,4 +1,5 @@
 import Catalog
+import ClusterClient
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -89,14 +90,18 @@ package struct DriveHandle {
 
     /// Returns one page of a folder's children, in the order of their name keys.
     ///
-    /// - Parameter after: The `nextKey` of the previous page, or `nil` for the first page.
+    /// - Parameters:
+    ///   - after: The `nextKey` of the previous page, or `nil` for the first page.
+    ///   - mayOmitFiles: Whether only folders are wanted. The page may have files all the same.
     package func page(
         of folder: ItemPath, after: [UInt8]? = nil, limit: Int = CatalogLimits.itemPage,
-        withSharing: Bool = false
+        withSharing: Bool = false, mayOmitFiles: Bool = false
     ) async throws -> FolderPage {
         var query = ChildrenQuery(
             of: folder, in: self.name, for: self.subject, after: after, limit: limit)
         query.withSharing = withSharing
+        query.mayOmitFiles =
+            mayOmitFiles && self.access.objects.metadata.cluster.isKnownToHave(.release04)
         return try await self.query(query)
     }
 

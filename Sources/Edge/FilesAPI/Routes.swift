@@ -106,7 +106,7 @@ extension FilesRoute {
         .init(API.getFile, query: "restore_generation", lookup: .metadata, FileOperations.get),
         .init(API.moveFile, conditional: true, FileOperations.move),
         .init(API.deleteFile, conditional: true, FileOperations.delete),
-        .init(API.listChildren, query: "limit cursor fields", FileOperations.children),
+        .init(API.listChildren, query: "limit cursor fields only_folders", FileOperations.children),
         .init(API.copyFile, status: .created, conditional: true, FileOperations.copy),
         .init(
             API.getThumbnail, query: "version_id size", lookup: .content, ThumbnailOperations.get),

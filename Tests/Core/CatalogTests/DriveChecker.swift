@@ -122,7 +122,24 @@ struct DriveChecker {
             previous = item
         }
         try #require(unclaimed.isEmpty)
+        try self.checkSubfolders(isComplete: isMigrated)
         return count
+    }
+
+    /// Checks that the index of subfolders has nothing else, and once it is complete, all of them.
+    private func checkSubfolders(isComplete: Bool) throws {
+        var unclaimed: Set<[UInt8]> = []
+        let cursor = self.scan(0xf9)
+        while let row = try cursor.next() { unclaimed.insert(row.key) }
+        for item in self.items.values where item.isFolder && item.isPresent {
+            var key = self.prefix(0xf9)
+            key.write(item.folder.rawValue)
+            key.writeRaw(item.name.key)
+            let hasRow = unclaimed.remove(key.key) != nil
+            if case .purged = self.items[item.folder]?.state { continue }
+            if isComplete { try #require(hasRow == (item.number != .root), "\(item.name)") }
+        }
+        try #require(unclaimed.isEmpty)
     }
 
     /// Recounts the files by type, and what is ranked by size.

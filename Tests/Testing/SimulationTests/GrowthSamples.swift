@@ -44,6 +44,7 @@ enum GrowthSamples {
                 <eq><prop><displayname/></prop><literal>memo.txt</literal></eq></or>
                 </where></basicsearch></searchrequest>
             PUT /v1/content/ada/d/sub/one.bin?parents=true||1
+            one=name GET /v1/files/$dir/children?only_folders=true
             one=Key GET /ada?list-type=2&prefix=d/sub/&delimiter=/|@as: $key $secret
             one=Key GET /ada?list-type=2&prefix=d/|@as: $key $secret
             one=Key GET /ada?list-type=2&prefix=d/&max-keys=5|@as: $key $secret

@@ -11,17 +11,14 @@ extension DriveClient {
 
     /// Returns one page of a folder's children, or of everything below it in depth-first order.
     ///
-    /// - Parameters:
-    ///   - snapshot: That of the previous page's `tree`, if the listing is deep.
-    ///   - limit: The most entries, or `nil` for a whole page.
-    ///   - fields: The members of each entry, separated by commas, or `nil` for the usual ones.
+    /// - Parameter snapshot: That of the previous page's `tree`, if the listing is deep.
     package func children(
         ofFolder id: String, isDeep: Bool = false, after cursor: String?, snapshot: String? = nil,
-        limit: Int? = nil, fields: String? = nil, about subject: String
+        onlyFolders: Bool = false, about subject: String
     ) async throws(FileClientError) -> (files: [FileDocument], next: String?, tree: TreeDocument?) {
         let place = cursor.map { [("cursor", $0)] } ?? []
-        let limit = limit ?? (isDeep ? Self.treePageEntries : TransferBounds.pageKeys)
-        let query = [("limit", "\(limit)"), ("fields", fields ?? Self.listedFields)] + place
+        let limit = isDeep ? Self.treePageEntries : TransferBounds.pageKeys
+        let query = [("limit", "\(limit)"), ("fields", Self.listedFields)] + place
         let (files, next): ([FileDocument]?, String?)
         var tree: TreeDocument?
         if isDeep {
@@ -29,6 +26,7 @@ extension DriveClient {
             tree = try await self.fetch(API.listTree(id, query: query, about: subject))
             (files, next) = (tree?.files, tree?.nextCursor)
         } else {
+            let query = query + (onlyFolders ? [("only_folders", "true")] : [])
             let page = try await self.fetch(API.listChildren(id, query: query, about: subject))
             (files, next) = (page.files, page.nextCursor)
         }
@@ -37,6 +35,21 @@ extension DriveClient {
             throw .malformedResponse(subject: subject)
         }
         return (files, next, tree)
+    }
+
+    /// Returns one page of a folder's subfolders. It may be empty although more follow.
+    func subfolders(
+        of id: String, after cursor: String?, about subject: String
+    ) async throws(FileClientError) -> (folders: [FileDocument], next: String?) {
+        do throws(FileClientError) {
+            let page = try await self.children(
+                ofFolder: id, after: cursor, onlyFolders: true, about: subject)
+            return (page.files, page.next)
+        } catch .refused(let refusal, _) where refusal.isUnknownParameter {
+            // An edge of release 0.3.0 can only list all children.
+            let page = try await self.children(ofFolder: id, after: cursor, about: subject)
+            return (page.files.filter(\.isFolder), page.next)
+        }
     }
 
     /// Returns the file or folder at a path, or `nil` if there is none.
@@ -50,4 +63,8 @@ extension DriveClient {
 extension EdgeRefusal {
     /// Whether the path doesn't exist, or has a file where it needs a folder.
     var isMissingFile: Bool { ["no-such-file", "wrong-kind"].contains(self.code) }
+
+    fileprivate var isUnknownParameter: Bool {
+        self.message.containsBytes(" is not a parameter of this request")
+    }
 }

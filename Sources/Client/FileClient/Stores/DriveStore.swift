@@ -6,11 +6,6 @@ import Synchronization
 /// Drives, over the files API. As in sync, small files are transferred in batches, and large ones
 /// in blocks, of which only the changed ones are sent.
 struct DriveStore: RemoteStore {
-    /// The shortest page for `usage`. Fewer entries would save less than another request costs.
-    private static let minUsageEntries = 32
-    /// How much longer each further page for `usage` is.
-    private static let usagePageFactor = 8
-
     let client: FileClient
 
     var drives: DriveClient { self.objects.drives }
@@ -62,9 +57,6 @@ struct DriveStore: RemoteStore {
     }
 
     /// Reads the totals that folders store.
-    ///
-    /// No index has a folder's subfolders alone, so they must be found among its files. A folder is
-    /// therefore listed only if it has any, and in growing pages only as far as the last one.
     func usage(
         of path: RemotePath, depth: Int, show: (Usage) -> Bool
     ) async throws(FileClientError) {
@@ -73,20 +65,17 @@ struct DriveStore: RemoteStore {
             async throws(FileClientError) -> Bool
         {
             var unseen = depth > 0 ? folder.folderCount : 0
-            var limit = max(unseen, Self.minUsageEntries)
             var cursor: String?
             while unseen > 0 {
-                limit = min(limit, TransferBounds.pageKeys)
-                let page = try await self.drives.children(
-                    ofFolder: folder.id, after: cursor, limit: limit,
-                    fields: "id,kind,name,size,files,folders", about: path.description)
-                for child in page.files where child.isFolder {
+                let page = try await self.drives.subfolders(
+                    of: folder.id, after: cursor, about: path.description)
+                for child in page.folders {
                     unseen -= 1 + child.folderCount
                     guard try await visit(child, at: key + child.name + "/", depth - 1) else {
                         return false
                     }
                 }
-                (cursor, limit) = (page.next, Self.usagePageFactor * limit)
+                cursor = page.next
                 if cursor == nil { break }
             }
             let name = key.isEmpty ? path.bucket : key

@@ -14,17 +14,20 @@ import Wire
     @Limit(CatalogLimits.itemPage) public private(set) var limit: Int = CatalogLimits.itemPage
     /// Whether to find out which children are shared. Only managers learn that.
     public var withSharing = false
+    /// Whether the caller wants only folders. It still gets files from a drive that awaits
+    /// `DriveMigration.spellings`. The cluster must have `ClusterVersion.release04`.
+    public var mayOmitFiles = false
 
     public func answer(in drive: DriveView, from view: CatalogView) throws -> FolderPage {
         let target = try drive.require(self.folder, for: self.subject, trash: .visible)
         let folder = target.item
         let access = target.access
         var page = FolderPage(folder: target.located)
+        let row = try drive.row()
         // The caller drops expired locks, since log time stands still in an idle group.
-        let locks = try LockView(view, self.drive, drive.row(), at: Timestamp(milliseconds: 0))
+        let locks = try LockView(view, self.drive, row, at: Timestamp(milliseconds: 0))
         if target.path.isPresent { page.locks = try locks.covering(target.path.items) }
         guard folder.isFolder, self.limit > 0 else { return page }
-        let prefix = Tables.children(of: folder.number, in: self.drive)
         // A role on a child may take a lookup for each team.
         let maxCount = CatalogLimits.rowsPerPage / (self.subject.teams.count + 1)
         var budget = PageBudget(min(self.limit, maxCount), in: view)
@@ -32,12 +35,10 @@ import Wire
         budget.extraBytesPerElement = page.folder.folders.reduce(folder.name.utf8.count) {
             $0 + $1.name.utf8.count
         }
-        let policy = try drive.scanPolicy()
-        page.children = try budget.page(at: prefix, after: self.after, isVerbatim: policy == nil) {
-            (row) throws(StoreError) in
-            var item = try row.value()
-            try drive.addVerdict(to: &item, under: policy)
-            return item
+        if self.mayOmitFiles, row?.derived.migrations.hasFinished(.spellings) == true {
+            page.children = try self.subfolders(of: folder.number, budget, in: view)
+        } else {
+            page.children = try self.children(of: folder.number, budget, in: drive)
         }
         if access.role < .manager {
             page.roles = try drive.roles(of: self.subject, on: page.children.items)
@@ -49,6 +50,31 @@ import Wire
         }
         page.locks += try locks.on(page.children.items, of: target.path.items)
         return page
+    }
+
+    private func children(
+        of folder: ItemNumber, _ budget: PageBudget, in drive: DriveView
+    ) throws -> Page<Item, KeySuffix> {
+        let (rows, policy) = (Tables.children(of: folder, in: self.drive), try drive.scanPolicy())
+        return try budget.page(at: rows, after: self.after, isVerbatim: policy == nil) {
+            (row) throws(StoreError) in
+            var item = try row.value()
+            try drive.addVerdict(to: &item, under: policy)
+            return item
+        }
+    }
+
+    private func subfolders(
+        of folder: ItemNumber, _ budget: PageBudget, in view: CatalogView
+    ) throws -> Page<Item, KeySuffix> {
+        try budget.page(at: Tables.subfolders.prefix(self.drive, folder), after: self.after) {
+            (row) throws(StoreError) -> Item? in
+            let location = ItemLocation.child(of: folder, key: try row.fields().2)
+            guard let item = try view.get(Tables.items[self.drive, location]), item.isFolder else {
+                throw .corrupt("drive \(self.drive) lacks a subfolder that its index has")
+            }
+            return item
+        }
     }
 
     /// Encoding the children only to measure them would take a tenth of a listing's time.

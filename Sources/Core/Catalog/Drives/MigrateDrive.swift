@@ -9,7 +9,7 @@ import Wire
 /// users change the drive. So commands write the new format as soon as it has begun, and readers
 /// rely on that format only once it has finished.
 enum DriveMigration: UInt8, CaseIterable {
-    /// Builds the `SpellingIndex`.
+    /// Builds the `SpellingIndex`, and `Tables.subfolders` with it.
     case spellings = 0
 
     /// The cluster version whose formats it writes.

@@ -33,6 +33,9 @@ extension Tables {
         0xf6, section: 81, paidBy: .each(items), restore: .unchanged)
     /// A folder, and the `Item.spelling` of a child.
     typealias SpellingKey = Key3<InBucket, ItemNumber, TrailingBytes>
+    /// Each folder's subfolders by `ItemName.key`. The `SpellingIndex` maintains it.
+    static let subfolders = IndexTable<Key3<InBucket, ItemNumber, TrailingBytes>>(
+        0xf9, section: 83, paidBy: .each(items), restore: .unchanged)
     /// See `ContentIndex`. Newest first, because old copies are more often inside deleted folders.
     static let filesByContent = IndexTable<
         Key3<InBucket, HashBytes, Key2<Descending<UInt64>, ItemNumber>>

@@ -32,7 +32,7 @@ extension RowSchema: TableRegistry {
         Tables.auditBacklogs.kind, Tables.auditBacklogsByDrive.kind,
         // Drives.
         Tables.editing.kind, Tables.replacedSaves.kind, Tables.retainedSaves.kind,
-        Tables.unscannedSaves.kind,
+        Tables.unscannedSaves.kind, Tables.subfolders.kind,
         Tables.drives.kind, Tables.items.kind, Tables.itemLocations.kind, Tables.spellings.kind,
         Tables.filesByContent.kind, Tables.thumbnails.kind, Tables.itemChanges.kind,
         Tables.tombstones.kind, Tables.fileVersions.kind, Tables.trash.kind, Tables.history.kind,

@@ -71,16 +71,17 @@ enum FileOperations {
     static func children(_ request: FilesRequest) async throws -> ChildrenDocument {
         let folder = try request.file
         let limit = try request.number("limit", in: 1...CatalogLimits.itemPage, default: 1_000)
-        let page = try await self.page(of: folder, limit: limit, request)
+        let onlyFolders = try request.flag("only_folders")
+        let page = try await self.page(of: folder, limit: limit, onlyFolders: onlyFolders, request)
         guard page.folder.item.isFolder else {
             throw Refusal(
                 .conflict, code: "wrong-kind", "This is a file. Only folders have children")
         }
-        return self.describe(page, in: folder.drive, request)
+        return self.describe(page, in: folder.drive, onlyFolders: onlyFolders, request)
     }
 
     private static func page(
-        of folder: FileReference, limit: Int, _ request: FilesRequest
+        of folder: FileReference, limit: Int, onlyFolders: Bool = false, _ request: FilesRequest
     ) async throws -> FolderPage {
         let drive = try request.drive(folder.drive)
         var after: [UInt8]?
@@ -92,17 +93,20 @@ enum FileOperations {
             }
             after = key
         }
-        return try await drive.page(of: folder.path, after: after, limit: limit, withSharing: true)
+        return try await drive.page(
+            of: folder.path, after: after, limit: limit, withSharing: true,
+            mayOmitFiles: onlyFolders)
     }
 
     private static func describe(
-        _ page: FolderPage, in drive: BucketName, _ request: FilesRequest
+        _ page: FolderPage, in drive: BucketName, onlyFolders: Bool = false, _ request: FilesRequest
     ) -> ChildrenDocument {
         let path = FileDocument.path(ofFolder: page.folder, in: drive)
         let fields = FileDocument.fields(of: request)
         let locks = page.locks(at: request.drives.clusterTime)
         let (shared, linked) = (Set(page.shared), Set(page.linked))
-        let children = page.children.map {
+        let items = onlyFolders ? page.children.items.filter(\.isFolder) : page.children.items
+        let children = items.map {
             FileDocument.make(
                 $0, in: drive, folderPath: path, owner: page.folder.owner, role: page.role(on: $0),
                 isPresent: page.folder.isPresent, locks: locks($0),

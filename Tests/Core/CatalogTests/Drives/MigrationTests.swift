@@ -60,6 +60,22 @@ extension DriveWorld {
         try expectEqual(DriveChecker(world.drive, in: world.group).checkSpellings(), 2)
     }
 
+    @Test func `a listing of subfolders has files only until the drive is migrated`() throws {
+        let world = try DriveWorld()
+        for name in ["a", "B/x", "c", "d/y"] {
+            try world.change(world.put(path(name), createsParents: true))
+        }
+        func names(after key: [UInt8]? = nil) throws -> [String] {
+            let query = ChildrenQuery(
+                of: path(""), in: world.drive, for: ada, after: key, mayOmitFiles: true)
+            return unwrap(try world.query(query).found).children.map(\.name.description)
+        }
+        try expectEqual(names(), ["a", "B", "c", "d"])
+        try world.migrate()
+        try expectEqual(names(), ["B", "d"])
+        try expectEqual(names(after: Array("b".utf8)), ["d"])
+    }
+
     @Test func `a new drive needs no migration, and a deleted one gets none`() throws {
         let old = try DriveWorld()
         try old.send(TransferDrive(old.drive, from: old.owner, to: nil))

@@ -13,7 +13,7 @@ import Wire
         ClusterVersion.release04.rawValue: [
             "query 155 ", "media-types ", "carried-text ",
             "command 370 ", "command 371 ",
-            "command 410 ", "row 246", "migrated-drive ",
+            "command 410 ", "row 246", "migrated-drive ", "row 249", "only-folders ",
             "command 391 ", "result 233 ",
             "command 260 ", "command 261 ", "job-fields ",
             "command 256 ", "command 257 ", "row 55", "group-version ",
@@ -66,7 +66,7 @@ import Wire
     /// The kinds of formats that nodes only send each other. All others are, or may be, stored.
     private static let wireKinds: Set<Substring> = [
         "command", "query", "result", "answer", "awaited-job", "ended-session", "folder-mode",
-        "carried-text",
+        "carried-text", "only-folders",
         "global-index", "grantee", "group-version", "media-types", "named-claims", "placeholders",
         "readers", "settings-changed", "spelling", "token-choices", "unknown-age", "user-lock",
     ]
@@ -170,6 +170,8 @@ import Wire
             lifetimeSeconds: 60, options: SessionOptions(), isAgeUnknown: true)
         formats.append(Self.format("unknown-age", AnyCommand(signIn).encoded))
         formats += RowSchema.firstBytes.map { "row \($0)" }
+        let subfolders = ChildrenQuery(of: path(""), in: ada.drive, for: ada, mayOmitFiles: true)
+        formats.append(Self.format("only-folders", AnyQuery(subfolders).encoded))
         let adopt = AdoptSlots(slots: photosSlots, epoch: Epoch(2), version: .release04)
         formats.append(Self.format("group-version", AnyCommand(adopt).encoded))
         let byFile = Dictionary(grouping: formats) {

@@ -9,21 +9,18 @@ import TestSupport
 import Testing
 
 @Suite struct DiskUsageCostTests {
-    @Test func `du lists a folder only as far as its last subfolder`() throws {
+    @Test func `du reads no file, wherever the subfolders sort`() throws {
         try APIClient.run(nodeCount: 1) { _, ben in
             let files = (0..<150).map { "m\($0).bin" }
-            try await ben.create(files.map { "a/\($0)" } + files, in: "ben/d")
+            try await ben.create(files.map { "a/\($0)" } + files + ["z/in/1.bin"], in: "ben/d")
             let rows = Mutex(0)
             try #require(try ben.testbed.node(0).meta).costs.observe { work, tenant, count in
                 guard case .query = work, tenant.name == "ben" else { return }
                 rows.withLock { $0 += count }
             }
-            try await Self.expectUsage(["d/a/ 150", "d/ 300"], of: ben)
+            try await Self.expectUsage(["d/a/ 150", "d/z/in/ 1", "d/z/ 1", "d/ 301"], of: ben)
             let read = rows.withLock { $0 }
             expectTrue((1..<files.count).contains(read), "\(read) rows")
-
-            try await ben.create(["z/in/1.bin"], in: "ben/d")
-            try await Self.expectUsage(["d/a/ 150", "d/z/in/ 1", "d/z/ 1", "d/ 301"], of: ben)
         }
     }
 

@@ -17,6 +17,9 @@ import Wire
 /// **Example.** A folder has the files `a` to `z`, and no entries. Adding `M2` gives an entry to it
 /// and to `n`, whose row now follows it. If `n` is deleted, `o` gets one. A new `m3` gets
 /// an entry too, because a cursor can't look back to see which row precedes it.
+///
+/// A subfolder is never plain, so it always has an entry. Its row in `Tables.subfolders` is written
+/// and deleted with that.
 struct SpellingIndex {
     /// Which children of a folder have entries. It changes at most once, from `empty`. Raw values
     /// are stored and never change.
@@ -46,6 +49,12 @@ struct SpellingIndex {
 
         func row(in drive: BucketName) -> RowKey<ItemLocation> {
             Tables.spellings[drive, self.folder, self.spelling]
+        }
+
+        /// Returns `nil` for a file.
+        func subfolderRow(in drive: BucketName) -> RowKey<Void>? {
+            guard self.spelling.last == UInt8(ascii: "/") else { return nil }
+            return Tables.subfolders[drive, self.folder, self.key]
         }
     }
 
@@ -148,6 +157,12 @@ struct SpellingIndex {
         let location = ItemLocation.child(of: change.entry.folder, key: change.entry.key)
         self.tree.entry.put(
             change.entry.row(in: self.tree.name), change.hasArrived ? location : nil)
+        guard let row = change.entry.subfolderRow(in: self.tree.name) else { return }
+        if change.hasArrived {
+            self.tree.entry.replace([], with: [row])
+        } else {
+            self.tree.entry.delete(row)
+        }
     }
 }
 

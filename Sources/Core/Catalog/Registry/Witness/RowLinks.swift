@@ -110,6 +110,9 @@ struct RowLinks {
         } else if kind === Tables.spellings.kind {
             let drive = try Tables.spellings.fields(ofKey: row.key).0
             self.name(Tables.items[drive, try ItemLocation(decoding: row.value)])
+        } else if kind === Tables.subfolders.kind {
+            let (drive, folder, key) = try Tables.subfolders.fields(ofKey: row.key)
+            self.name(Tables.items[drive, ItemLocation.child(of: folder, key: key)])
         } else if kind === Tables.itemChanges.kind {
             let (drive, _, (_, item)) = try Tables.itemChanges.fields(ofKey: row.key)
             self.name(Tables.itemLocations[drive, item])
@@ -118,7 +121,10 @@ struct RowLinks {
             let item = try Item(decoding: row.value)
             self.name(Tables.drives[drive])
             self.name(Tables.itemLocations[drive, item.number])
-            if let entry = SpellingIndex.Entry(item) { self.name(entry.row(in: drive)) }
+            if let entry = SpellingIndex.Entry(item) {
+                self.name(entry.row(in: drive))
+                if let subfolder = entry.subfolderRow(in: drive) { self.name(subfolder) }
+            }
             if let file = item.file { self.name(Tables.manifests[drive, file.head.manifest]) }
         } else if kind === Tables.fileVersions.kind {
             let drive = try Tables.fileVersions.fields(ofKey: row.key).0
