@@ -6,7 +6,6 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/options.h>
-#include <rocksdb/write_batch.h>
 
 // The C API's types are opaque, with no accessor for what they wrap. These definitions match
 // RocksDB's c.cc in every release so far. The tests of RocksStore fail if that changes.
@@ -18,9 +17,6 @@ struct rocksdb_column_family_handle_t {
 };
 struct rocksdb_options_t {
     rocksdb::Options rep;
-};
-struct rocksdb_writebatch_t {
-    rocksdb::WriteBatch rep;
 };
 
 inline void report(const rocksdb::Status &status, char **error) {

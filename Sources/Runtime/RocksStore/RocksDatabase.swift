@@ -52,9 +52,7 @@ final class RocksDatabase: @unchecked Sendable {
         }
         var names = options.families.map(\.name)
         if !names.contains(Self.defaultFamily) { names.append(Self.defaultFamily) }
-        let familyOptions = names.map {
-            makeFamilyOptions(of: $0, from: rocksOptions, isLogged: options.isLogged)
-        }
+        let familyOptions = names.map { makeFamilyOptions(of: $0, from: rocksOptions) }
         defer { familyOptions.forEach(rocksdb_options_destroy) }
         var handles = [OpaquePointer?](repeating: nil, count: names.count)
         let opened = try withCStrings(names) { (names) throws(StoreError) -> OpaquePointer? in
@@ -117,7 +115,7 @@ extension RocksDatabase {
             case .buffered: self.bufferedWrites
             case .unlogged: self.unloggedWrites
             }
-        try rocksCall { holdfast_rocksdb_write(self.database, writes, changes, $0) }
+        try rocksCall { rocksdb_write(self.database, writes, changes, $0) }
     }
 
     private func add(_ change: WriteBatch.Change, to changes: OpaquePointer?) {

@@ -57,11 +57,6 @@ struct RocksTuning: Equatable {
     /// The number of flush and compaction threads, shared by all stores.
     static let backgroundJobs: Int32 = 2
 
-    /// The families whose keys begin with a table or a slot, so that a new key is usually near the
-    /// last one with the same `hintPrefixBytes`. A prefix costs 300 bytes of the memtable, so hints
-    /// don't suit random keys.
-    static let hintedFamilies = ["rows", "manifests"]
-    static let hintPrefixBytes = 3
     /// The families in which most lookups find nothing, as for a new file's name and chunk. Their
     /// memtables have a Bloom filter of this share of their size, or ten bits for a small row.
     static let filteredFamilies = ["rows", "chunks"]
@@ -104,12 +99,8 @@ func makeRocksOptions(
 }
 
 /// Creates a family's options from those of its store. The caller must destroy them.
-func makeFamilyOptions(of name: String, from store: OpaquePointer, isLogged: Bool) -> OpaquePointer?
-{
+func makeFamilyOptions(of name: String, from store: OpaquePointer) -> OpaquePointer? {
     let rocksOptions = rocksdb_options_create_copy(store)
-    if !isLogged, RocksTuning.hintedFamilies.contains(name) {
-        holdfast_rocksdb_hint_inserts(rocksOptions, RocksTuning.hintPrefixBytes)
-    }
     if RocksTuning.filteredFamilies.contains(name) {
         rocksdb_options_set_memtable_whole_key_filtering(rocksOptions, 1)
         rocksdb_options_set_memtable_prefix_bloom_size_ratio(

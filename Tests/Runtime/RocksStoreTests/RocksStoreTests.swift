@@ -36,30 +36,6 @@ import Testing
         #expect(try store.approximateBytes(Self.sums, .all) == 0)
     }
 
-    @Test func `range deletions among rows with the same prefix lose nothing`() throws {
-        let store = try self.open(self.directory.fresh())
-        defer { store.close() }
-        var (model, random) = ([UInt8: UInt8](), SeededGenerator(seed: 1))
-        for step in 0..<200 as Range<UInt8> {
-            var batch = WriteBatch()
-            let key = UInt8.random(in: 0..<40, using: &random)
-            if step % 5 == 4 {
-                batch.delete(
-                    Self.rows, in: KeyRange(start: [1, 2, 3, key], end: [1, 2, 3, key + 4]))
-                for deleted in key..<key + 4 { model[deleted] = nil }
-            } else {
-                batch.put(Self.rows, [1, 2, 3, key], [step])
-                model[key] = step
-            }
-            try store.write(batch, .unlogged)
-            if step == 150 { try store.flush() }
-            guard step % 10 == 9 else { continue }
-            let keys = 0..<40 as Range<UInt8>
-            let stored = try keys.map { try store.get(Self.rows, [1, 2, 3, $0])?.first }
-            try #require(stored == keys.map { model[$0] })
-        }
-    }
-
     @Test func `a cached lookup avoids the disk and finds data that was read before`() throws {
         let path = self.directory.fresh()
         let store = try self.open(path)

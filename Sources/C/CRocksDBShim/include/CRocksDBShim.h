@@ -22,15 +22,6 @@ void holdfast_rocksdb_flush_families(
 /// explains. The options must get no other listener.
 void holdfast_rocksdb_guard_flushes(rocksdb_options_t *options);
 
-/// Makes a family's memtables insert each key starting from the last one with the same prefix. Its
-/// database must have no write-ahead log, and be written only by `holdfast_rocksdb_write`.
-void holdfast_rocksdb_hint_inserts(rocksdb_options_t *options, size_t prefix_bytes);
-
-/// Does what `rocksdb_write` does, but keeps range deletions from using hints: see InsertHints.cc.
-void holdfast_rocksdb_write(
-    rocksdb_t *database, const rocksdb_writeoptions_t *options, rocksdb_writebatch_t *batch,
-    char **error);
-
 /// Makes a database that is opened with `options` contribute to `holdfast_rocksdb_failed_reads`.
 void holdfast_rocksdb_count_failed_reads(rocksdb_options_t *options);
 
