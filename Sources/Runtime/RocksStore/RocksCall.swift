@@ -5,12 +5,19 @@ import OrderedStorage
 func rocksCall<Value>(
     _ call: (UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>) -> Value
 ) throws(StoreError) -> Value {
+    disablePerformanceCounters()
     var error: UnsafeMutablePointer<CChar>?
     let value = call(&error)
     guard let error else { return value }
     defer { rocksdb_free(error) }
     throw StoreError(rocksStatus: String(cString: error))
 }
+
+/// Turns off RocksDB's performance counters on the calling thread, which is their only scope.
+///
+/// Nothing reads them, but by default each comparison of two keys updates one, which takes an
+/// eighth of a write. The counts of failed reads (see `RocksCursor`) don't depend on them.
+func disablePerformanceCounters() { rocksdb_set_perf_level(Int32(rocksdb_disable)) }
 
 extension StoreError {
     /// Classifies a RocksDB error. The C API provides only the text of `Status::ToString`

@@ -171,6 +171,7 @@ extension RocksDatabase {
 
     func getIfCached(_ family: Family, _ key: [UInt8]) -> CachedLookup {
         do throws(StoreError) { try self.options.check(family) } catch { return .unknown }
+        disablePerformanceCounters()
         var error: UnsafeMutablePointer<CChar>?
         let pinned = withCBytes(key) {
             rocksdb_get_pinned_cf(
