@@ -34,7 +34,10 @@ public struct OrderedMap<Value: Sendable>: Sendable {
 
     public mutating func set(_ key: [UInt8], to value: Value) {
         guard !self.leaves.isEmpty else {
-            self.leaves = [[Pair(key: key, value: value)]]
+            var first: [Pair] = []
+            first.reserveCapacity(Self.leafCapacity / 4)
+            first.append(Pair(key: key, value: value))
+            self.leaves = [first]
             self.count = 1
             return
         }

@@ -153,6 +153,9 @@ public struct WriteBatch: Sendable, Equatable {
         case deleteRange(Family, KeyRange)
     }
 
+    /// Most batches fit. An empty array would be reallocated four times on the way there.
+    private static let initialCapacity = 16
+
     public private(set) var changes: [Change] = []
     /// The total size of the batch's keys and values.
     public private(set) var sizeBytes = 0
@@ -161,18 +164,26 @@ public struct WriteBatch: Sendable, Equatable {
     public var isEmpty: Bool { self.changes.isEmpty }
 
     public mutating func put(_ family: Family, _ key: [UInt8], _ value: [UInt8]) {
-        self.changes.append(.put(family, key: key, value: value))
-        self.sizeBytes += key.count + value.count
+        self.append(.put(family, key: key, value: value))
     }
 
     public mutating func delete(_ family: Family, _ key: [UInt8]) {
-        self.changes.append(.delete(family, key: key))
-        self.sizeBytes += key.count
+        self.append(.delete(family, key: key))
     }
 
     public mutating func delete(_ family: Family, in range: KeyRange) {
-        self.changes.append(.deleteRange(family, range))
-        self.sizeBytes += range.start.count + (range.end?.count ?? 0)
+        self.append(.deleteRange(family, range))
+    }
+
+    mutating func append(_ change: Change) {
+        switch change {
+        case .put(_, let key, let value): self.sizeBytes += key.count + value.count
+        case .delete(_, let key): self.sizeBytes += key.count
+        case .deleteRange(_, let range):
+            self.sizeBytes += range.start.count + (range.end?.count ?? 0)
+        }
+        if self.changes.isEmpty { self.changes.reserveCapacity(Self.initialCapacity) }
+        self.changes.append(change)
     }
 
     public mutating func append(_ other: WriteBatch) {

@@ -7,18 +7,31 @@ import Synchronization
 /// sees the writes that were pending when it was created.
 public final class OverlayReader: OrderedReader {
     private let base: any OrderedReader
-    private let state: Mutex<State>
+    private let state = Mutex(State())
 
+    /// Most of a log entry's writes come after its last read. So changes are only appended to
+    /// `batch`, and are sorted into `families` once a read follows them.
     private struct State: Sendable {
         var batch = WriteBatch()
         /// Indexed by `Family.index`, up to the last family that has changed.
-        var families: [PendingFamily] = []
+        private var families: [PendingFamily] = []
+        /// How many of the batch's changes are in `families`.
+        private var sortedCount = 0
+
+        /// Returns the net effect of all changes on a family. `nil` means that there is none.
+        mutating func pending(in family: Family) -> PendingFamily? {
+            while self.sortedCount < self.batch.changes.count {
+                let change = self.batch.changes[self.sortedCount]
+                let index = change.family.index
+                while self.families.count <= index { self.families.append(PendingFamily()) }
+                self.families[index].apply(change)
+                self.sortedCount += 1
+            }
+            return family.index < self.families.count ? self.families[family.index] : nil
+        }
     }
 
-    public init(over base: any OrderedReader) {
-        self.base = base
-        self.state = Mutex(State())
-    }
+    public init(over base: any OrderedReader) { self.base = base }
 
     /// All appended changes in order, ready to be written to the base.
     public var pending: WriteBatch { self.state.withLock { $0.batch } }
@@ -27,19 +40,15 @@ public final class OverlayReader: OrderedReader {
     public var sizeBytes: Int { self.state.withLock { $0.batch.sizeBytes } }
 
     /// Adds the changes of `batch` after the pending ones.
-    public func append(_ batch: WriteBatch) {
-        self.state.withLock { state in
-            state.batch.append(batch)
-            for change in batch.changes {
-                let family = change.family.index
-                while state.families.count <= family { state.families.append(PendingFamily()) }
-                state.families[family].apply(change)
-            }
-        }
+    public func append(_ batch: WriteBatch) { self.state.withLock { $0.batch.append(batch) } }
+
+    /// Adds one change after the pending ones.
+    public func append(_ change: WriteBatch.Change) {
+        self.state.withLock { $0.batch.append(change) }
     }
 
     public func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
-        switch self.pending(in: family, key) {
+        switch self.state.withLock({ $0.pending(in: family)?.lookup(key) ?? .unknown }) {
         case .found(let value): return value
         case .absent: return nil
         case .unknown: return try self.base.get(family, key)
@@ -47,19 +56,9 @@ public final class OverlayReader: OrderedReader {
     }
 
     public func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
-        let pending = self.state.withLock { state in
-            family.index < state.families.count ? state.families[family.index] : PendingFamily()
-        }
+        let pending = self.state.withLock { $0.pending(in: family) } ?? PendingFamily()
         let cursor = self.base.scan(family, range)
         return pending.isEmpty ? cursor : OverlayCursor(pending, over: cursor, in: range)
-    }
-
-    /// Looks up a key in the pending changes only.
-    private func pending(in family: Family, _ key: [UInt8]) -> CachedLookup {
-        self.state.withLock { state in
-            guard family.index < state.families.count else { return .unknown }
-            return state.families[family.index].lookup(key)
-        }
     }
 }
 

@@ -109,6 +109,21 @@ import Testing
         #expect(try Self.pairs(cursor).map(\.key) == [[1]])
     }
 
+    @Test func `single changes take effect in order, however rarely they are read`() throws {
+        var random = SeededGenerator(seed: 2)
+        let after = MemoryStore(families: Self.families)
+        let overlay = OverlayReader(over: MemoryStore(families: Self.families))
+        var all = WriteBatch()
+        for step in 1...24 {
+            let batch = Self.batch(&random)
+            for change in batch.changes { overlay.append(change) }
+            all.append(batch)
+            try after.write(batch, .unlogged)
+            #expect(overlay.pending == all)
+            if step % 4 == 0 { try Self.compare(overlay, after, &random) }
+        }
+    }
+
     @Test func `an overlay over an overlay shows both`() throws {
         let lower = OverlayReader(over: MemoryStore(families: Self.families))
         var first = WriteBatch()

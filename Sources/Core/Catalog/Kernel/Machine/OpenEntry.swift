@@ -325,22 +325,16 @@ public final class OpenEntry {
         do throws(FormatError) { try RowSchema.check(value, at: key, in: family) } catch {
             self.rejectRow(CommandRefusal(writing: error))
         }
-        self.write { $0.put(family, key, value) }
+        self.write(.put(family, key: key, value: value))
     }
 
-    func delete(_ family: Family, _ key: [UInt8]) { self.write { $0.delete(family, key) } }
+    func delete(_ family: Family, _ key: [UInt8]) { self.write(.delete(family, key: key)) }
 
-    func delete(_ family: Family, in range: KeyRange) {
-        self.write { $0.delete(family, in: range) }
-    }
+    func delete(_ family: Family, in range: KeyRange) { self.write(.deleteRange(family, range)) }
 
-    private func write(_ change: (inout WriteBatch) -> Void) {
-        var batch = WriteBatch()
-        change(&batch)
-        if batch.changes.contains(where: { $0.longestKeyBytes > WriteBatch.maxKeyBytes }) {
-            self.rejectRow(.invalidRow)
-        }
-        self.overlay.append(batch)
+    private func write(_ change: WriteBatch.Change) {
+        if change.longestKeyBytes > WriteBatch.maxKeyBytes { self.rejectRow(.invalidRow) }
+        self.overlay.append(change)
         self.meter.remainingRows -= 1
     }
 
