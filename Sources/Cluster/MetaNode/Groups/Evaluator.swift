@@ -237,22 +237,16 @@ final class Evaluator {
         let (requests, overlay) = (proposals.map(\.request), self.overlay)
         let maxRows = self.order.entryRows(at: meta.environment.now)
         let history = meta.environment.randomNumber()
-        meta.loop.spawn {
-            do throws(StoreError) {
-                let outcome = try await meta.environment.blocking(.metadata) {
-                    () throws(StoreError) -> Outcome in
-                    var overlay = overlay
-                    let reader = try overlay.reader(
-                        of: state.cachedRows, after: unapplied, evaluations: state.evaluations)
-                    let evaluation = try state.catalog.evaluate(
-                        requests.map { $0.commands.map(\.command) },
-                        at: position.index, clock: clock, history: history,
-                        maxRows: maxRows, reading: reader)
-                    state.evaluations.add(evaluation, at: position.index)
-                    return Outcome(evaluation: evaluation, overlay: overlay)
-                }
-                meta.post(.evaluated(state.group, outcome))
-            } catch { await meta.end(.writeFailed("the state of group \(state.group)", error)) }
+        meta.startStoreWork(onStateOf: state.group) { () throws(StoreError) in
+            var overlay = overlay
+            let reader = try overlay.reader(
+                of: state.cachedRows, after: unapplied, evaluations: state.evaluations)
+            let evaluation = try state.catalog.evaluate(
+                requests.map { $0.commands.map(\.command) },
+                at: position.index, clock: clock, history: history, maxRows: maxRows,
+                reading: reader)
+            state.evaluations.add(evaluation, at: position.index)
+            return .evaluated(state.group, Outcome(evaluation: evaluation, overlay: overlay))
         }
     }
 

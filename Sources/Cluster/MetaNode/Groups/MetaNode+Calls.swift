@@ -177,7 +177,7 @@ extension MetaNode {
     nonisolated func commit(
         _ proposal: ProposeRequest, by deadline: Instant? = nil
     ) async throws -> AppliedCommands {
-        let requests = [(proposal, TenantContext.current.tenant)]
+        let requests = [(call: proposal, tenant: TenantContext.current.tenant)]
         guard let response = await self.propose(requests, in: proposal.group, by: deadline)[0]
         else { throw Self.outcomeUnknown }
         return try response.get()

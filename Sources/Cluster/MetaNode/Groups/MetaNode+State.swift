@@ -20,14 +20,28 @@ extension MetaNode {
         driver.applyingSince = self.environment.now
         let state = driver.state
         let applied = driver.applied
-        self.loop.spawn {
-            let run = await self.environment.blocking(.metadata) {
-                state.apply(entries, after: applied)
+        self.startStoreWork(onStateOf: group) { () throws(StoreError) in
+            let run = state.apply(entries, after: applied)
+            if let error = run.error { throw error }
+            return .applied(group, run)
+        }
+    }
+
+    /// Runs work on a group's state in the blocking pool. The pool's thread posts the result, so
+    /// that no task has to wait for it on Raft's loop. An error ends the process.
+    nonisolated func startStoreWork(
+        onStateOf group: GroupID, _ work: @escaping @Sendable () throws(StoreError) -> Work
+    ) {
+        self.environment.startBlocking(.metadata, orOn: self.loop) {
+            Result(catching: work)
+        } then: { result in
+            switch result {
+            case .success(let done): self.post(done)
+            case .failure(let error):
+                self.loop.spawn {
+                    await self.end(.writeFailed("the state of group \(group)", error))
+                }
             }
-            if let error = run.error {
-                await self.end(.writeFailed("the state of group \(group)", error))
-            }
-            self.post(.applied(group, run))
         }
     }
 

@@ -61,19 +61,33 @@ extension MetaNode {
         if !batch.isEmpty { self.logQueue.lastSync = now }
         self.logQueue.writingSince = now
         self.disk.wrote(batch.sizeBytes)
-        let (finished, synced, store) = (done, batch, self.tables.store)
-        self.loop.spawn {
-            defer { for change in changed { change.resume(returning: true) } }
-            // With nothing to write, the messages can go at once: all earlier batches are synced.
-            guard !synced.isEmpty else { return self.post(.written(finished)) }
+        self.startWriting(batch, then: .written(done), resuming: changed)
+    }
+
+    /// Writes and syncs a batch in the blocking pool, whose thread then reports that.
+    private func startWriting(
+        _ batch: WriteBatch, then written: Work, resuming callers: [UnsafeContinuation<Bool, Never>]
+    ) {
+        let finish: @Sendable (Result<Void, StoreError>) -> Void = { result in
             // A failure stops the node, because the replicas have already moved on in memory.
-            do throws(StoreError) {
-                try await self.environment.blocking(.log) { () throws(StoreError) in
-                    try store.write(synced, PlantedBug.unsyncedLog.isPlanted ? .buffered : .synced)
-                }
-            } catch { await self.end(.writeFailed("the Raft log", error)) }
-            self.post(.written(finished))
+            if case .failure(let error) = result {
+                self.loop.spawn { await self.end(.writeFailed("the Raft log", error)) }
+                return
+            }
+            self.post(written)
+            for caller in callers { caller.resume(returning: true) }
         }
+        // With nothing to write, the messages can go at once: all earlier batches are synced.
+        guard !batch.isEmpty else {
+            self.loop.spawn { finish(.success(())) }
+            return
+        }
+        let store = self.tables.store
+        let write: @Sendable () throws(StoreError) -> Void = { () throws(StoreError) in
+            try store.write(batch, PlantedBug.unsyncedLog.isPlanted ? .buffered : .synced)
+        }
+        self.environment.startBlocking(
+            .log, orOn: self.loop, { Result(catching: write) }, then: finish)
     }
 
     private func addTruncations(to batch: inout WriteBatch) {

@@ -99,7 +99,7 @@ package struct RaftLogTables: Sendable {
     package static func put(
         _ metadata: Metadata, of group: GroupID, to batch: inout WriteBatch
     ) {
-        var writer = ByteWriter(capacity: 80)
+        var writer = ByteWriter(capacity: 112)
         writer.write(UInt8(1))
         writer.write(metadata.hardState.term.rawValue)
         writer.writeOptional(metadata.hardState.vote) { $0.write($1.rawValue) }
