@@ -8,8 +8,13 @@ import Synchronization
 /// The queue has no limit of its own. Each job belongs to a suspended task, so limits on tasks
 /// bound it, and a rejected caller could only wait anyway.
 final class BlockingPool: Sendable {
+    /// A bare closure in a generic container is boxed on its way in, and again on its way out.
+    private struct Job {
+        let run: @Sendable () -> Void
+    }
+
     private struct Queue {
-        var jobs = Fifo<@Sendable () -> Void>()
+        var jobs = Fifo<Job>()
         /// The number of threads waiting on `semaphore` that have not been signaled.
         var idleThreads = 0
         var isStopping = false
@@ -37,7 +42,7 @@ final class BlockingPool: Sendable {
 
     func submit(_ job: @escaping @Sendable () -> Void) {
         let mustWake = self.queue.withLock { queue in
-            queue.jobs.append(job)
+            queue.jobs.append(Job(run: job))
             guard queue.idleThreads > 0 else { return false }
             queue.idleThreads -= 1
             return true
@@ -77,7 +82,7 @@ final class BlockingPool: Sendable {
     }
 
     private enum Next {
-        case job(@Sendable () -> Void)
+        case job(Job)
         case wait
         case end
     }
@@ -91,7 +96,7 @@ final class BlockingPool: Sendable {
                 return .wait
             }
             switch next {
-            case .job(let job): job()
+            case .job(let job): job.run()
             // It fails only if a signal interrupts it.
             case .wait: while sem_wait(self.semaphore) != 0 {}
             case .end: return

@@ -55,6 +55,8 @@ public final class EpollLoop: EventLoop, @unchecked Sendable {
     private let wakeup: Int32
     private let inbox = Mutex(Inbox())
 
+    /// Empty between turns. It changes places with `inbox`, so that neither has to grow anew.
+    private var spareInbox = Inbox()
     private var systemJobs = Fifo<QueuedJob>()
     private var tenantJobs = StepQueue<QueuedJob>()
     /// In whose turn the running job runs.
@@ -248,14 +250,15 @@ extension EpollLoop {
     }
 
     private func takeInbox() {
-        let taken = self.inbox.withLock { inbox -> Inbox? in
+        self.inbox.withLock { inbox in
             inbox.isAsleep = false
-            guard !inbox.isEmpty else { return nil }
-            return exchange(&inbox, with: Inbox())
+            if !inbox.isEmpty { swap(&inbox, &self.spareInbox) }
         }
-        guard let taken else { return }
-        for job in taken.jobs { self.enqueue(job) }
-        for call in taken.calls { call() }
+        guard !self.spareInbox.isEmpty else { return }
+        for job in self.spareInbox.jobs { self.enqueue(job) }
+        for call in self.spareInbox.calls { call() }
+        self.spareInbox.jobs.removeAll(keepingCapacity: true)
+        self.spareInbox.calls.removeAll(keepingCapacity: true)
     }
 
     private func runJobs() {
