@@ -53,7 +53,8 @@ public enum PercentCoding {
 
     /// Like `decode`, but also returns `nil` if `String(checking:)` refuses the result.
     public static func decodeText(_ text: ArraySlice<UInt8>) -> String? {
-        Self.decode(text).flatMap { String(checking: $0) }
+        guard text.contains(UInt8(ascii: "%")) else { return String(checking: text) }
+        return Self.decode(text).flatMap { String(checking: $0) }
     }
 
     /// Like `decode`, for a name or value of a form, in which `+` stands for a space.

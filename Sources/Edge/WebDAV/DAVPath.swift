@@ -29,16 +29,20 @@ package struct DAVPath: Equatable {
     /// The alias of the tree's root that older sync clients and rclone use.
     private static let ownPrefix = ["remote.php", "webdav"]
     private static let filesPrefix = ["remote.php", "dav", "files"]
+    private static let typicalSegmentCount = 8
 
     /// Splits a URL path into segments and decodes them.
     ///
     /// - Throws: Status 400 unless the path is percent-encoded UTF-8.
     package static func segments(of path: ArraySlice<UInt8>) throws -> [String] {
-        var words: [String] = []
-        // rclone writes `/dav/./ada:1k9x`, because a relative URL can't begin with `ada:` (RFC 3986
-        // §4.2).
-        for segment in path.split(separator: UInt8(ascii: "/"))
-        where !segment.elementsEqual([UInt8(ascii: ".")]) {
+        var (words, rest) = ([String](), path)
+        words.reserveCapacity(Self.typicalSegmentCount)
+        while !rest.isEmpty {
+            let segment = rest.prefix { $0 != UInt8(ascii: "/") }
+            rest = rest.dropFirst(segment.count + 1)
+            // rclone writes `/dav/./ada:1k9x`, because a relative URL can't begin with `ada:` (RFC
+            // 3986 §4.2).
+            if segment.isEmpty || segment.elementsEqual(".".utf8) { continue }
             guard let word = PercentCoding.decodeText(segment)
             else { throw DAVProblem.malformed("The URL path is not percent-encoded UTF-8") }
             words.append(word)
@@ -82,6 +86,7 @@ package struct DAVPath: Equatable {
     ) throws {
         guard words.count <= CatalogLimits.itemDepth else { throw DAVProblem(.tooDeep) }
         var names: [ItemName] = []
+        names.reserveCapacity(words.count)
         for word in words {
             guard let name = ItemName(word) else {
                 throw DAVProblem.malformed(

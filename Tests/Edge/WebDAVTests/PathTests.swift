@@ -21,6 +21,14 @@ import WebDAV
         #expect(path.base == base)
     }
 
+    @Test(
+        arguments: [
+            ("", []), ("//", []), ("a", ["a"]), ("//a/./b%2Fc//.d/%2E/", ["a", "b/c", ".d", "."]),
+        ] as [(String, [String])])
+    func `empty segments and plain dots are skipped`(text: String, words: [String]) throws {
+        #expect(try DAVPath.segments(of: Array("x\(text)".utf8).dropFirst()) == words)
+    }
+
     @Test func `shared items have paths by their ids`() throws {
         let place = DAVPath.Place.item(
             try #require(BucketName("carl")), ItemPath(from: ItemNumber(rawValue: 35)))
