@@ -212,8 +212,9 @@ extension ChunkIndex {
         writer.write(location.frameCount)
         writer.write(location.slot.rawValue)
         writer.write(location.storedAt.milliseconds)
-        batch.put(Self.chunks, Self.key(name), writer.bytes)
-        batch.put(Self.records, Self.key(location.position), Self.key(name))
+        let key = Self.key(name)
+        batch.put(Self.chunks, key, writer.bytes)
+        batch.put(Self.records, Self.key(location.position), key)
     }
 
     static func removeRecord(at position: Position, from batch: inout WriteBatch) {
@@ -280,7 +281,10 @@ extension ChunkIndex {
     }
 
     private static func key(_ position: Position) -> [UInt8] {
-        Self.key(position.segment) + Self.key(position.offset)
+        var writer = ByteWriter(capacity: 16)
+        writer.writeBigEndian(position.segment)
+        writer.writeBigEndian(position.offset)
+        return writer.bytes
     }
 
     private static func key(_ dead: DeadRecord) -> [UInt8] {

@@ -32,7 +32,7 @@ public struct FrameSealing: Sendable {
 
     /// Derives a chunk's key, which reveals nothing about other chunks.
     public static func key(of chunk: ChunkName, bucketKey: SymmetricKey) -> SymmetricKey {
-        var info = ByteWriter()
+        var info = ByteWriter(capacity: Self.label.count + 16)
         info.writeRaw(Self.label)
         info.write(chunk.high)
         info.write(chunk.low)
