@@ -202,12 +202,13 @@ extension ByteReader {
 extension String {
     /// Decodes the UTF-8 of a field, or returns `nil` if it is invalid.
     public init?(validatingBytes bytes: ArraySlice<UInt8>) {
-        // Most text is ASCII, for which the standard library's generic validation is needless.
-        let text: String? = bytes.withUnsafeBufferPointer {
-            $0.reduce(0, |) < 0x80
-                ? String(decoding: $0, as: UTF8.self) : String(validating: $0, as: UTF8.self)
-        }
-        guard let text else { return nil }
+        guard let text = bytes.withUnsafeBufferPointer(String.validated) else { return nil }
         self = text
+    }
+
+    @usableFromInline static func validated(_ bytes: UnsafeBufferPointer<UInt8>) -> String? {
+        // Most text is ASCII, for which the standard library's generic validation is needless.
+        bytes.reduce(0, |) < 0x80
+            ? String(decoding: bytes, as: UTF8.self) : String(validating: bytes, as: UTF8.self)
     }
 }

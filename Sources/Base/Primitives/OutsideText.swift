@@ -80,9 +80,10 @@ public enum OutsideText {
 extension String {
     /// Decodes UTF-8. Returns `nil` if it is invalid, or exceeds the limits of `OutsideText`.
     @inlinable public init?(checking bytes: some Collection<UInt8>) {
-        guard let text = String(validating: bytes, as: UTF8.self), OutsideText.allows(text) else {
-            return nil
-        }
+        let text: String? =
+            bytes.withContiguousStorageIfAvailable(String.validated)
+            ?? Array(bytes).withUnsafeBufferPointer(String.validated)
+        guard let text, OutsideText.allows(text) else { return nil }
         self = text
     }
 

@@ -1,7 +1,7 @@
 /// Percent-encoding (RFC 3986 §2.1) in the canonical form that signatures use: uppercase digits,
 /// with all but the unreserved bytes escaped.
 public enum PercentCoding {
-    @usableFromInline static let digits = Array("0123456789ABCDEF".utf8)
+    private static let digits = Array("0123456789ABCDEF".utf8)
 
     /// Escapes every byte except ASCII alphanumerics, `-`, `_`, `.`, `~` and optionally `/`.
     ///
@@ -19,15 +19,29 @@ public enum PercentCoding {
     @inlinable public static func append(
         _ bytes: some Sequence<UInt8>, keepingSlashes: Bool = false, to text: inout [UInt8]
     ) {
-        for byte in bytes {
-            if Self.isUnreserved(byte) || keepingSlashes && byte == UInt8(ascii: "/") {
-                text.append(byte)
-            } else {
-                text.append(UInt8(ascii: "%"))
-                text.append(Self.digits[Int(byte >> 4)])
-                text.append(Self.digits[Int(byte & 15)])
-            }
+        func append(_ bytes: UnsafeBufferPointer<UInt8>) {
+            Self.escape(bytes, keepingSlashes: keepingSlashes, to: &text)
         }
+        bytes.withContiguousStorageIfAvailable(append)
+            ?? Array(bytes).withUnsafeBufferPointer(append)
+    }
+
+    @usableFromInline static func escape(
+        _ bytes: UnsafeBufferPointer<UInt8>, keepingSlashes: Bool, to text: inout [UInt8]
+    ) {
+        func isEscaped(_ byte: UInt8) -> Bool {
+            !Self.isUnreserved(byte) && !(keepingSlashes && byte == UInt8(ascii: "/"))
+        }
+        var rest = bytes[...]
+        while let place = rest.firstIndex(where: isEscaped) {
+            text.append(bytes: UnsafeBufferPointer(rebasing: rest[..<place]))
+            text.append(pattern: "%00") { escape in
+                escape[1] = Self.digits[Int(bytes[place] >> 4)]
+                escape[2] = Self.digits[Int(bytes[place] & 15)]
+            }
+            rest = bytes[(place + 1)...]
+        }
+        text.append(bytes: UnsafeBufferPointer(rebasing: rest))
     }
 
     /// Decodes each escape once and leaves `+` unchanged. Returns `nil` if a `%` is not followed by

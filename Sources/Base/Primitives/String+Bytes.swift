@@ -50,7 +50,11 @@ extension StringProtocol where SubSequence == Substring {
     /// leading one as in `.profile`.
     @inlinable public var fileExtension: String? {
         guard let dot = self.lastByteIndex(of: "."), dot > self.startIndex else { return nil }
-        return Substring(self[dot...].utf8.dropFirst()).lowercased()
+        let text = Substring(self[dot...].utf8.dropFirst())
+        // `lowercased` looks up each scalar in Unicode's tables.
+        let capitals = UInt8(ascii: "A")...UInt8(ascii: "Z")
+        let mayChange = text.withBytes { $0.contains { $0 >= 0x80 || capitals.contains($0) } }
+        return mayChange ? text.lowercased() : String(text)
     }
 }
 

@@ -9,26 +9,24 @@ public enum Hex {
     /// specialized across modules.
     public static func encode(_ bytes: [UInt8]) -> String {
         String(unsafeUninitializedCapacity: 2 * bytes.count) { digits in
-            Self.write(bytes, to: digits, from: 0)
+            Self.write(bytes, to: digits)
             return 2 * bytes.count
         }
     }
 
     /// Appends the result of `encode`.
     public static func append(_ bytes: [UInt8], to text: inout [UInt8]) {
-        let start = text.count
-        text.append(contentsOf: repeatElement(0, count: 2 * bytes.count))
-        text.withUnsafeMutableBufferPointer { Self.write(bytes, to: $0, from: start) }
+        text.append(count: 2 * bytes.count) { Self.write(bytes, to: $0) }
     }
 
-    private static func write(
-        _ bytes: [UInt8], to digits: UnsafeMutableBufferPointer<UInt8>, from start: Int
-    ) {
-        var place = start
-        for byte in bytes {
-            digits[place] = Self.lowerDigit(byte >> 4)
-            digits[place &+ 1] = Self.lowerDigit(byte & 15)
-            place &+= 2
+    private static func write(_ bytes: [UInt8], to digits: UnsafeMutableBufferPointer<UInt8>) {
+        // In this form, the compiler converts many bytes at once.
+        bytes.withUnsafeBufferPointer { bytes in
+            for index in bytes.indices {
+                let byte = bytes[index]
+                digits[2 &* index] = Self.lowerDigit(byte >> 4)
+                digits[2 &* index &+ 1] = Self.lowerDigit(byte & 15)
+            }
         }
     }
 

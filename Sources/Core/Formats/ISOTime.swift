@@ -43,13 +43,17 @@ public enum ISOTime {
     }
 
     /// Appends a pattern, and fills in its digits.
-    private static func append(
+    @inline(__always) private static func append(
         _ at: CalendarTime, fraction: Int, as pattern: StaticString, to text: inout [UInt8]
     ) {
-        let start = text.count
-        text.append(literal: pattern)
-        func fill(_ offset: Int, _ width: Int, _ number: Int) {
-            text.overwrite(start + offset..<start + offset + width, withDigitsOf: UInt64(number))
+        text.append(pattern: pattern) { Self.write(at, fraction: fraction, to: $0) }
+    }
+
+    private static func write(
+        _ at: CalendarTime, fraction: Int, to text: UnsafeMutableBufferPointer<UInt8>
+    ) {
+        @inline(__always) func fill(_ offset: Int, _ width: Int, _ number: Int) {
+            text.overwrite(offset..<offset + width, withDigitsOf: UInt64(number))
         }
         fill(0, 4, at.year)
         fill(5, 2, at.month)
@@ -57,6 +61,6 @@ public enum ISOTime {
         fill(11, 2, at.hour)
         fill(14, 2, at.minute)
         fill(17, 2, at.second)
-        if fraction > 0 { fill(20, pattern.utf8CodeUnitCount - 21, fraction) }
+        if fraction > 0 { fill(20, text.count - 21, fraction) }
     }
 }

@@ -36,8 +36,12 @@ public struct JSONObjectWriter: Equatable, Sendable {
             })
     }
 
-    private mutating func begin(_ name: String, then rest: StaticString) {
-        self.bytes.append(literal: self.bytes.isEmpty ? "\"" : ",\"")
+    @inline(__always) private mutating func begin(_ name: String, then rest: StaticString) {
+        if self.bytes.isEmpty {
+            self.bytes.append(literal: "\"")
+        } else {
+            self.bytes.append(literal: ",\"")
+        }
         self.bytes.append(utf8Of: name)
         self.bytes.append(literal: rest)
     }

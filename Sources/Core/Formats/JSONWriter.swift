@@ -75,7 +75,7 @@ extension JSONValue {
 
     /// Writes a string's content, escaping only what must be escaped (RFC 8259 §7).
     static func escape(_ text: UnsafeBufferPointer<UInt8>, to bytes: inout [UInt8]) {
-        guard !Self.isPlain(text) else { return bytes.append(contentsOf: text) }
+        guard !Self.isPlain(text) else { return bytes.append(bytes: text) }
         for byte in text {
             switch byte {
             case UInt8(ascii: "\""), UInt8(ascii: "\\"): bytes += [UInt8(ascii: "\\"), byte]

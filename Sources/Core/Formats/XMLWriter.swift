@@ -152,10 +152,10 @@ public struct XMLWriter: Sendable {
 
     /// Writes an element around what `content` writes, or an empty-element tag if that is nothing.
     public mutating func element(_ tags: Tags, _ content: (inout XMLWriter) -> Void) {
-        self.bytes.append(contentsOf: tags.start)
+        self.bytes.append(bytes: tags.start)
         let contentStart = self.bytes.count
         content(&self)
-        guard self.bytes.count == contentStart else { return self.bytes += tags.end }
+        guard self.bytes.count == contentStart else { return self.bytes.append(bytes: tags.end) }
         self.bytes[contentStart - 1] = UInt8(ascii: "/")
         self.append(">")
     }
@@ -208,7 +208,7 @@ public struct XMLWriter: Sendable {
     private mutating func text(_ bytes: UnsafeBufferPointer<UInt8>) {
         // Copy at once what precedes the first byte that `escape` may have to look at.
         let end = bytes.firstIndex(where: Self.isSpecial) ?? bytes.count
-        self.bytes.append(contentsOf: UnsafeBufferPointer(rebasing: bytes[..<end]))
+        self.bytes.append(bytes: UnsafeBufferPointer(rebasing: bytes[..<end]))
         if end < bytes.count { self.escape(UnsafeBufferPointer(rebasing: bytes[end...])) }
     }
 

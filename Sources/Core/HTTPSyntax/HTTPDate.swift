@@ -19,19 +19,22 @@ public enum HTTPDate {
 
     /// Appends the formatted time to `bytes`.
     public static func append(_ time: Timestamp, to bytes: inout [UInt8]) {
-        let (date, start) = (CalendarTime(time), bytes.count)
-        self.weekdays[date.weekday].withBytes { bytes += UnsafeBufferPointer(rebasing: $0[..<3]) }
-        bytes.append(literal: ", 00 ")
-        bytes.append(utf8Of: self.months[date.month - 1])
-        bytes.append(literal: " 0000 00:00:00 GMT")
-        func fill(_ offset: Int, _ width: Int, _ number: Int) {
-            bytes.overwrite(start + offset..<start + offset + width, withDigitsOf: UInt64(number))
+        let date = CalendarTime(time)
+        bytes.append(pattern: "Sun, 00 Jan 0000 00:00:00 GMT") { text in
+            @inline(__always) func fill(_ offset: Int, _ width: Int, _ number: Int) {
+                text.overwrite(offset..<offset + width, withDigitsOf: UInt64(number))
+            }
+            func fill(_ offset: Int, _ name: String) {
+                name.withBytes { for place in 0..<3 { text[offset + place] = $0[place] } }
+            }
+            fill(0, self.weekdays[date.weekday])
+            fill(5, 2, date.day)
+            fill(8, self.months[date.month - 1])
+            fill(12, 4, date.year)
+            fill(17, 2, date.hour)
+            fill(20, 2, date.minute)
+            fill(23, 2, date.second)
         }
-        fill(5, 2, date.day)
-        fill(12, 4, date.year)
-        fill(17, 2, date.hour)
-        fill(20, 2, date.minute)
-        fill(23, 2, date.second)
     }
 
     /// Parses an IMF-fixdate or either of the two obsolete formats. Returns `nil` for other text

@@ -14,6 +14,25 @@ import Testing
         #expect("\(name).JPG".fileExtension == "jpg")
     }
 
+    @Test func `an extension is lowercased, also beyond ASCII`() {
+        let names = ["a.txt", "a.b.Txt", "a.É", "a.", ".profile", "a"]
+        let expected: [String?] = ["txt", "txt", "é", "", nil, nil]
+        #expect(names.map { $0.fileExtension } == expected)
+    }
+
+    @Test func `appending grows a buffer, and leaves its copies unchanged`() {
+        var text: [UInt8] = []
+        text.append(literal: "")
+        text.append(pattern: "00:00") { $0.overwrite(3..<5, withDigitsOf: 107) }
+        let copy = text
+        text.append(bytes: copy)
+        Hex.append(Array(repeating: 0x9a, count: 33), to: &text)
+        PercentCoding.append(Array(" a/é".utf8), to: &text)
+        let expected = "00:0700:07" + String(repeating: "9a", count: 33) + "%20a%2F%C3%A9"
+        #expect(text == Array(expected.utf8))
+        #expect(copy == Array("00:07".utf8))
+    }
+
     @Test func `a word is found after a false start, before a mark, and not beyond the end`() {
         #expect("aaab\u{301}".containsBytes("aab"))
         #expect(!"baa".containsBytes("aab"))

@@ -305,7 +305,7 @@ struct Listing {
                 href: locks.isEmpty ? "" : self.path(of: child, named: name))
             (view.appLock == nil ? plan : ifLocked).write(view, to: &xml) { xml in
                 xml.plain { path in
-                    path += prefix
+                    path.append(bytes: prefix)
                     Self.append(name, isFolder: isFolder, to: &path)
                 }
             }

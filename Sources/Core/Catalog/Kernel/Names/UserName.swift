@@ -14,7 +14,7 @@ public struct UserName: Hashable, Comparable, ValidatedText, CustomStringConvert
     /// of Nextcloud's endpoints.
     public init?(_ text: String) {
         guard CatalogLimits.userNameBytes.contains(text.utf8.count), let drive = BucketName(text),
-            !drive.isAddress, !text.utf8.reversed().starts(with: ".php".utf8.reversed())
+            !drive.isAddress, !text.hasByteSuffix(".php")
         else { return nil }
         self.drive = drive
     }
