@@ -150,7 +150,7 @@ enum ChangeOperations {
     }
 
     private static func describe(
-        _ entry: ItemChanges.Entry, in drive: BucketName, of owner: OwnerID, _ fields: Set<String>?
+        _ entry: ItemChanges.Entry, in drive: BucketName, of owner: OwnerID, _ fields: FileFields
     ) -> ChangesDocument.Entry {
         switch entry {
         case .item(let item):

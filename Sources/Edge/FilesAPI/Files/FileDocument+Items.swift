@@ -31,14 +31,15 @@ extension FileDocument {
         )
     }
 
-    /// Returns the members that a request's `fields` parameter names, or `nil` for all.
-    static func fields(of request: FilesRequest) -> Set<String>? {
-        request.parameter("fields").map { Set($0.splitBytes(separator: ",").map(String.init)) }
+    /// Returns the members that a request's `fields` parameter names, or all without it.
+    static func fields(of request: FilesRequest) -> FileFields {
+        guard let list = request.parameter("fields") else { return .all }
+        return FileFields(named: list.splitBytes(separator: ",").map { String($0) })
     }
 
     /// Describes an item whose ancestors aren't known. Its `path` has only its name.
     static func make(
-        withoutPath item: Item, of owner: OwnerID, _ drive: BucketName, _ fields: Set<String>?
+        withoutPath item: Item, of owner: OwnerID, _ drive: BucketName, _ fields: FileFields
     ) -> Self {
         self.make(item, in: drive, folderPath: "", owner: owner, role: nil, fields: fields)
     }
@@ -116,25 +117,26 @@ extension FileDocument {
     ///   - folderPath: The path of its parent folder.
     ///   - top: See `LocatedItem.top`.
     ///   - locks: The locks that cover it, if they are known.
-    ///   - fields: The members to include, or `nil` for all.
+    ///   - fields: The members to include.
     static func make(
         _ item: Item, in drive: BucketName, folderPath: String, owner: OwnerID, role: DriveRole?,
         top: ItemNumber = .root, isPresent: Bool = true, locks: [Lock] = [],
         isShared: Bool = false, hasLinks: Bool = false,
-        fields: Set<String>? = nil
+        fields: FileFields = .all
     ) -> Self {
         let (number, name, file) = (item.number, item.name, item.file)
         var writer = FileWriter(only: fields)
         writer.add(.id, plain: { self.appendID(number, in: drive, to: &$0) })
         writer.add(.kind, file.map { $0.details.isSymbolicLink ? "link" : "file" } ?? "folder")
-        writer.add(.name, text: { $0 += number == .root ? Array(drive.text.utf8) : name.utf8 })
+        writer.add(
+            .name, text: { $0.append(bytes: number == .root ? Array(drive.text.utf8) : name.utf8) })
         writer.add(
             .path,
             text: { path in
                 path.append(utf8Of: folderPath)
                 guard number != top else { return }
                 path.append(literal: "/")
-                path += name.utf8
+                path.append(bytes: name.utf8)
             })
         if number == top {
             writer.add(.parentID, .null)

@@ -12,11 +12,11 @@ struct FileWriter {
     private static let (memberBytes, memberCount) = (48, 21)
 
     var object: JSONObjectWriter
-    private let wanted: Set<String>?
+    private let wanted: FileFields
 
-    /// Creates a writer that takes only the members with these names, or all for `nil`.
-    init(only wanted: Set<String>?) {
-        let count = min(wanted?.count ?? .max, Self.memberCount)
+    /// Creates a writer that takes only these members.
+    init(only wanted: FileFields) {
+        let count = min(wanted.maxCount, Self.memberCount)
         self.object = JSONObjectWriter(capacityBytes: count * Self.memberBytes)
         self.wanted = wanted
     }
@@ -74,7 +74,6 @@ struct FileWriter {
     }
 
     private func name(ifWanted field: Field) -> String? {
-        let name = field.rawValue
-        return self.wanted?.contains(name) ?? true ? name : nil
+        self.wanted.contains(field) ? field.rawValue : nil
     }
 }

@@ -246,7 +246,7 @@ enum PresignedOperations {
     // MARK: Reading
 
     private static func describe(_ item: Item) -> JSONValue {
-        var writer = FileWriter(only: nil)
+        var writer = FileWriter(only: .all)
         writer.add(.name, .text(item.name.description))
         writer.add(.size, item.bytes.json)
         writer.object.add("type", .text(item.mediaType ?? MediaTypes.unknown))

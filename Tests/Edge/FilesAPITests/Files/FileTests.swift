@@ -154,6 +154,14 @@ import Testing
                 opened.list("children.files"),
                 names.prefix(10).map { ["name": "\($0)", "size": 2] })
             try await ben.get("files?path=ben/many/10&children=10").has(["children": .null])
+
+            let first = "files/\(folder)/children?limit=1"
+            let whole = try await ben.get(first).list("files")[0]
+            expectTrue(whole.names?.contains("version_id") == true)
+            for name in whole.names ?? [] {
+                let alone = JSONValue.object([.init(name, whole[name] ?? .null)])
+                expectEqual(try await ben.get("\(first)&fields=x,\(name)").list("files"), [alone])
+            }
         }
     }
 
