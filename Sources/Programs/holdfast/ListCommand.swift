@@ -129,9 +129,11 @@ struct ObjectList {
             let prefix = item.path.folderPrefix
             return try await self.showKeys(item.path.with(key: prefix), omitting: prefix, client)
         }
+        let fields = "id,kind,name" + (self.isLong ? ",size,updated_at,modified_at" : "")
         var cursor: String?
         repeat {
-            let page = try await drives.children(ofFolder: file.id, after: cursor, about: text)
+            let page = try await drives.children(
+                ofFolder: file.id, after: cursor, fields: fields, about: text)
             cursor = page.next
             let lines = page.files.map { self.line($0, as: $0.name) }
             guard Terminal.write(lines.joined(), to: .output) else { return false }

@@ -4,23 +4,49 @@ import Primitives
 import Settings
 
 /// A subcommand of `holdfast`. To add one, write a file and add a line to `all`.
+///
+/// Every run of the program creates all of them. So help pages, verbs and parsers are computed only
+/// when they are used: those of all commands would take a quarter of a short command's time.
 struct Subcommand: Sendable {
     let name: String
     /// A short description for the command list.
     let summary: String
-    /// The help page, at most 24 lines of 80 columns.
-    let help: String
-    /// The words that shells complete after the name.
-    var completions: [String] = []
-    let parser: OptionParser
+    private let makeHelp: @Sendable () -> String
+    private let makeCompletions: @Sendable () -> [String]
+    private let makeParser: @Sendable () -> OptionParser
     /// The number of event loops, each with its own thread.
-    var loopCount: @Sendable (ParsedOptions) -> Int = { _ in 1 }
+    let loopCount: @Sendable (ParsedOptions) -> Int
     /// Whether those serve only clients. See `LoopRoles`.
-    var separatesRoles = false
+    let separatesRoles: Bool
     /// Whether `--json` follows the rules of `Results`.
-    var isForOperators = false
+    let isForOperators: Bool
     /// Runs the command and returns its exit status.
     let run: @Sendable (ParsedOptions, RealEnvironment) async throws -> Int32
+
+    init(
+        name: String, summary: String, help: @autoclosure @escaping @Sendable () -> String,
+        completions: @autoclosure @escaping @Sendable () -> [String] = [],
+        parser: @autoclosure @escaping @Sendable () -> OptionParser,
+        loopCount: @escaping @Sendable (ParsedOptions) -> Int = { _ in 1 },
+        separatesRoles: Bool = false, isForOperators: Bool = false,
+        run: @escaping @Sendable (ParsedOptions, RealEnvironment) async throws -> Int32
+    ) {
+        self.name = name
+        self.summary = summary
+        self.makeHelp = help
+        self.makeCompletions = completions
+        self.makeParser = parser
+        self.loopCount = loopCount
+        self.separatesRoles = separatesRoles
+        self.isForOperators = isForOperators
+        self.run = run
+    }
+
+    /// The help page, at most 24 lines of 80 columns.
+    var help: String { self.makeHelp() }
+    /// The words that shells complete after the name.
+    var completions: [String] { self.makeCompletions() }
+    var parser: OptionParser { self.makeParser() }
 
     /// All commands, in the order in which `holdfast help` lists them.
     static let all: [Subcommand] = [
@@ -89,16 +115,18 @@ extension Subcommand {
     ///   is accepted only by those.
     /// - Parameter isForOperators: Gives every verb `--json`.
     init(
-        name: String, summary: String, help: String, verbs: [Verb], shared: [String] = [],
+        name: String, summary: String, help: @autoclosure @escaping @Sendable () -> String,
+        verbs: @autoclosure @escaping @Sendable () -> [Verb], shared: [String] = [],
         isForOperators: Bool = true, loopCount: Int = 1
     ) {
         self.init(
-            name: name, summary: summary, help: isForOperators ? Self.mentioningJSON(help) : help,
-            completions: verbs.names,
-            parser: verbs.parser(shared: shared, flags: isForOperators ? ["json"] : []),
+            name: name, summary: summary,
+            help: isForOperators ? Self.mentioningJSON(help()) : help(),
+            completions: verbs().names,
+            parser: verbs().parser(shared: shared, flags: isForOperators ? ["json"] : []),
             loopCount: { _ in loopCount }, isForOperators: isForOperators,
             run: { options, environment in
-                let (verb, operands) = try verbs.select(options, of: name)
+                let (verb, operands) = try verbs().select(options, of: name)
                 try await verb.run(
                     Invocation(
                         command: name, operands: operands, options: options,

@@ -147,6 +147,9 @@ package struct TransferText: Sendable {
     /// Escapes control characters in untrusted text, which could otherwise move the cursor or
     /// overwrite other output.
     package static func printable(_ text: String) -> String {
+        // In UTF-8, U+0080 to U+009F begin with 0xc2.
+        let isPlain = text.withBytes { $0.allSatisfy { $0 >= 0x20 && $0 != 0x7f && $0 != 0xc2 } }
+        if isPlain { return text }
         var shown = ""
         for scalar in text.unicodeScalars {
             if scalar.value < 0x20 || (0x7f...0x9f).contains(scalar.value) {
