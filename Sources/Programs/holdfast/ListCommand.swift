@@ -129,7 +129,7 @@ struct ObjectList {
             let prefix = item.path.folderPrefix
             return try await self.showKeys(item.path.with(key: prefix), omitting: prefix, client)
         }
-        let fields = "id,kind,name" + (self.isLong ? ",size,updated_at,modified_at" : "")
+        let fields = "id,kind,name" + (self.isLong ? ",size,updated_at,modified_at,scan" : "")
         var cursor: String?
         repeat {
             let page = try await drives.children(

@@ -11,14 +11,16 @@ extension DriveClient {
 
     /// Returns one page of a folder's children, or of everything below it in depth-first order.
     ///
-    /// - Parameter snapshot: That of the previous page's `tree`, if the listing is deep.
+    /// - Parameters:
+    ///   - snapshot: That of the previous page's `tree`, if the listing is deep.
+    ///   - fields: The members of each entry, separated by commas, or `nil` for the usual ones.
     package func children(
         ofFolder id: String, isDeep: Bool = false, after cursor: String?, snapshot: String? = nil,
-        onlyFolders: Bool = false, about subject: String
+        onlyFolders: Bool = false, fields: String? = nil, about subject: String
     ) async throws(FileClientError) -> (files: [FileDocument], next: String?, tree: TreeDocument?) {
         let place = cursor.map { [("cursor", $0)] } ?? []
         let limit = isDeep ? Self.treePageEntries : TransferBounds.pageKeys
-        let query = [("limit", "\(limit)"), ("fields", Self.listedFields)] + place
+        let query = [("limit", "\(limit)"), ("fields", fields ?? Self.listedFields)] + place
         let (files, next): ([FileDocument]?, String?)
         var tree: TreeDocument?
         if isDeep {
