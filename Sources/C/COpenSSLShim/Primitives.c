@@ -2,6 +2,7 @@
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include "COpenSSLShim.h"
 
+#include <endian.h>
 #include <limits.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -107,19 +108,54 @@ int holdfast_hmac_sha256(const void *key, size_t key_count, const void *bytes, s
     return done;
 }
 
+// Hashes a message that follows the key's block, except for the last block with the padding
+// (FIPS 180-4 §5.1.1), which it leaves in `last`. Only `state->h` is used.
+static inline void hash_until_last_block(const SHA256_CTX *keyed, const uint8_t *bytes,
+                                         size_t count, SHA256_CTX *state, uint8_t last[64]) {
+    uint64_t bits = htobe64((64 + (uint64_t)count) * 8);
+    memcpy(state->h, keyed->h, sizeof state->h);
+    for (; count >= 64; bytes += 64, count -= 64) SHA256_Transform(state, bytes);
+    memset(last, 0, 64);
+    if (count > 0) memcpy(last, bytes, count);
+    last[count] = 0x80;
+    if (count >= 64 - sizeof bits) {
+        SHA256_Transform(state, last);
+        memset(last, 0, 64);
+    }
+    memcpy(last + 64 - sizeof bits, &bits, sizeof bits);
+}
+
+// A short message is two blocks, and each round of them waits for the one before. So each step is
+// done for a batch of messages, whose rounds the processor can overlap.
 int holdfast_hmac_sha256_each(const void *key, size_t key_count, const uint8_t *bytes,
                               const long *ends, size_t count, uint64_t *out) {
-    hmac_key keyed, state;
-    uint8_t code[32];
+    enum { batch_count = 16 };
+    hmac_key keyed;
+    SHA256_CTX states[batch_count];
+    uint8_t blocks[batch_count][64];
+    uint32_t code[8];
     int done = hmac_set_key(key, key_count, &keyed);
-    for (size_t i = 0; done && i < count; i++) {
-        long start = i == 0 ? 0 : ends[i - 1];
-        state = keyed;
-        done = hmac_finish(&state, bytes + start, (size_t)(ends[i] - start), code);
-        if (done) memcpy(&out[i], code, sizeof out[i]);
+    for (size_t first = 0; done && first < count; first += batch_count) {
+        size_t size = count - first < batch_count ? count - first : batch_count;
+        for (size_t i = 0; i < size; i++) {
+            long start = first + i == 0 ? 0 : ends[first + i - 1];
+            hash_until_last_block(&keyed.inner, bytes + start, (size_t)(ends[first + i] - start),
+                                  &states[i], blocks[i]);
+        }
+        for (size_t i = 0; i < size; i++) SHA256_Transform(&states[i], blocks[i]);
+        for (size_t i = 0; i < size; i++) {
+            for (size_t j = 0; j < 8; j++) code[j] = htobe32(states[i].h[j]);
+            hash_until_last_block(&keyed.outer, (const uint8_t *)code, sizeof code, &states[i],
+                                  blocks[i]);
+        }
+        for (size_t i = 0; i < size; i++) SHA256_Transform(&states[i], blocks[i]);
+        for (size_t i = 0; i < size; i++)
+            out[first + i] = htobe64((uint64_t)states[i].h[0] << 32 | states[i].h[1]);
     }
     OPENSSL_cleanse(&keyed, sizeof keyed);
-    OPENSSL_cleanse(&state, sizeof state);
+    OPENSSL_cleanse(states, sizeof states);
+    OPENSSL_cleanse(blocks, sizeof blocks);
+    OPENSSL_cleanse(code, sizeof code);
     return done;
 }
 

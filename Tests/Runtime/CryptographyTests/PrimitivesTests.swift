@@ -60,6 +60,20 @@ import Testing
         #expect(codes.count == 3 && codes[0] == first && codes[2] == first)
     }
 
+    @Test func `the truncated codes of messages of any length begin their HMACs`() {
+        let key: [UInt8] = [1, 2, 3]
+        let messages: [[UInt8]] = (0..<UInt8(131)).map { Array(0..<$0) }
+        let ends: [Int] = messages.indices.map { $0 * ($0 + 1) / 2 }
+        let codes = HMACSHA256.truncatedCodes(
+            of: Array(messages.joined()), endingAt: ends, key: key)
+        let expected = messages.map { message -> UInt64 in
+            HMACSHA256.authenticate(message, key: key).withUnsafeBytes {
+                UInt64(littleEndian: $0.loadUnaligned(as: UInt64.self))
+            }
+        }
+        #expect(codes == expected)
+    }
+
     /// RFC 5869, test cases 1 and 3 (no salt, no info).
     @Test func `HKDF-SHA256 gives the values of RFC 5869`() {
         let secret = [UInt8](repeating: 0x0b, count: 22)
