@@ -14,12 +14,12 @@ public enum FoldedName {
         // The second NFC is needed because folding can leave a pair that composes. "J" with a
         // combining caron has no composed form, but "j" with one becomes U+01F0.
         let folded = String(String.UnicodeScalarView(Self.nfc(text).map(Self.fold)))
-        return Self.nfc(folded).flatMap(\.utf8)
+        return Self.utf8(of: Self.nfc(folded))
     }
 
     /// Returns the UTF-8 of a name or path after NFC, with its case unchanged.
     public static func normalized(_ text: String) -> [UInt8] {
-        text.utf8.allSatisfy { $0 < 0x80 } ? Array(text.utf8) : Self.nfc(text).flatMap(\.utf8)
+        text.utf8.allSatisfy { $0 < 0x80 } ? Array(text.utf8) : Self.utf8(of: Self.nfc(text))
     }
 
     /// Returns the UTF-8 of a name as search compares it: after NFKD and full case folding, and
@@ -27,27 +27,41 @@ public enum FoldedName {
     public static func withoutAccents(_ text: String) -> [UInt8] {
         guard text.utf8.contains(where: { $0 >= 0x80 }) else { return Self.of(text) }
         let options = UTF8PROC_DECOMPOSE.rawValue | UTF8PROC_COMPAT.rawValue
-        return Self.decompose(text, options | UTF8PROC_CASEFOLD.rawValue)
-            .filter { scalar in !Self.diacritics.contains { $0.contains(scalar) } }
-            .compactMap { Unicode.Scalar(UInt32($0)) }
-            .flatMap { (Self.plainSpellings[$0] ?? String($0)).utf8 }
+        var plain: [Unicode.Scalar] = []
+        plain.reserveCapacity(text.utf8.count)
+        for value in Self.decompose(text, options | UTF8PROC_CASEFOLD.rawValue) {
+            guard let scalar = Unicode.Scalar(UInt32(value)) else { continue }
+            switch scalar {
+            // Accents, and the optional vowel marks of Hebrew and Arabic.
+            case "\u{300}"..."\u{36f}", "\u{591}"..."\u{5bd}", "\u{5c1}"..."\u{5c2}",
+                "\u{64b}"..."\u{65f}":
+                break
+            // Characters that Unicode doesn't decompose, as they are typed on other keyboards.
+            case "æ": plain += ["a", "e"]
+            case "œ": plain += ["o", "e"]
+            case "đ", "ð": plain.append("d")
+            case "ı": plain.append("i")
+            case "ł": plain.append("l")
+            case "ø": plain.append("o")
+            case "’": plain.append("'")
+            default: plain.append(scalar)
+            }
+        }
+        return Self.utf8(of: plain)
     }
 
-    /// Accents, and the optional vowel marks of Hebrew and Arabic.
-    private static let diacritics: [ClosedRange<Int32>] = [
-        0x300...0x36f, 0x591...0x5bd, 0x5c1...0x5c2, 0x64b...0x65f,
-    ]
-
-    /// Characters that Unicode doesn't decompose, as they are typed on other keyboards.
-    private static let plainSpellings: [Unicode.Scalar: String] = [
-        "æ": "ae", "đ": "d", "ð": "d", "ı": "i", "ł": "l", "ø": "o", "œ": "oe", "’": "'",
-    ]
+    private static func utf8(of scalars: [Unicode.Scalar]) -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(2 * scalars.count)
+        for scalar in scalars { UTF8.encode(scalar) { bytes.append($0) } }
+        return bytes
+    }
 
     private static func nfc(_ text: String) -> [Unicode.Scalar] {
         // utf8proc 2.8 drops U+11A7 after a Hangul syllable. It combines with nothing.
-        text.unicodeScalars.split(separator: "\u{11A7}", omittingEmptySubsequences: false)
-            .map { Self.compose(String($0)) }.joined(separator: ["\u{11A7}"]).map(
-                \.self)
+        guard text.unicodeScalars.contains("\u{11A7}") else { return Self.compose(text) }
+        return text.unicodeScalars.split(separator: "\u{11A7}", omittingEmptySubsequences: false)
+            .map { Self.compose(String($0)) }.joined(separator: ["\u{11A7}"]).map(\.self)
     }
 
     private static func compose(_ text: String) -> [Unicode.Scalar] {
@@ -60,6 +74,7 @@ public enum FoldedName {
     /// Gives the result of `utf8proc_decompose`, which takes quadratic time to sort the marks.
     private static func decompose(_ text: String, _ options: UInt32) -> [Int32] {
         var scalars: [Int32] = []
+        scalars.reserveCapacity(text.utf8.count)
         var marks: [(order: Int16, scalar: Int32)] = []
         func appendMarks() {
             guard !marks.isEmpty else { return }
