@@ -482,7 +482,7 @@ let package = Package(
             name: "DeltaTests", dependencies: ["Cryptography", "Delta", "Primitives"],
             path: "Tests/Core/DeltaTests"),
         .testTarget(
-            name: "FormatsTests", dependencies: ["Formats", "Primitives"],
+            name: "FormatsTests", dependencies: ["CStemmer", "Formats", "Primitives"],
             path: "Tests/Core/FormatsTests"),
         .testTarget(
             name: "HTTPSyntaxTests", dependencies: ["HTTPSyntax", "Primitives", "TestSupport"],

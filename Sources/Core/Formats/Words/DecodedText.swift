@@ -40,9 +40,8 @@ public struct DecodedText: Sendable, Equatable {
     ///
     /// - Parameter isComplete: `false` if the file goes on, so that its last character may be cut.
     public init?(_ bytes: [UInt8], isComplete: Bool, hint: Hint? = nil) {
-        guard let text = Self.decide(bytes, isComplete, hint), !text.utf8.contains(0) else {
-            return nil
-        }
+        guard let text = Self.decide(bytes, isComplete, hint), !PlainText.has(0, in: text.utf8)
+        else { return nil }
         self = text
     }
 
@@ -79,7 +78,7 @@ public struct DecodedText: Sendable, Equatable {
             return text
         }
         if let text = attempt(Self.unmarkedUTF16(in: bytes), .guessed) { return text }
-        guard !bytes.contains(0) else { return nil }
+        guard !PlainText.has(0, in: bytes) else { return nil }
         let unicode = attempt(.utf8, .guessed)
         // The file may have been converted to UTF-8 since the user chose an encoding for another
         // version. So that choice applies only if the bytes aren't UTF-8, or are all ASCII.
@@ -90,7 +89,9 @@ public struct DecodedText: Sendable, Equatable {
         }
         if let text = attempt(Self.declaration(in: bytes), .declared) { return text }
         // ISO-2022-JP has only seven bits, so it is valid UTF-8 too.
-        if upperCount == 0, bytes[...].containsBytes([0x1b, 0x24, 0x42]) {
+        if upperCount == 0, PlainText.has(0x1b, in: bytes),
+            bytes[...].containsBytes([0x1b, 0x24, 0x42])
+        {
             return attempt(TextEncoding(label: "iso-2022-jp".utf8), .guessed) ?? unicode
         }
         return unicode ?? attempt(Self.guess(bytes), .guessed)

@@ -23,7 +23,6 @@ enum Language: UInt8, CaseIterable {
     private static let minEvidence = 3
     /// A language needs at least one common word for so many of the leading language's.
     private static let maxLead = 8
-    private static let maxCommonWordBytes = 7
 
     /// The common words by their `key`, with the `bit` of each language that has them. It is a hash
     /// table with linear probing, because a `Dictionary` would take longer than finding the words.
@@ -31,8 +30,8 @@ enum Language: UInt8, CaseIterable {
         var table = [(key: UInt64, languages: UInt16)](repeating: (0, 0), count: 1 << 10)
         for language in Language.allCases {
             for word in language.commonWords.splitBytes(separator: " ") {
-                let bytes = Array(word.utf8)
-                let key = Language.key(of: bytes.span)
+                let bytes = WordBuffer(ArraySlice(word.utf8))
+                let key = Language.key(of: 0..<bytes.count, in: bytes)
                 let position = Language.position(of: key, in: table)
                 table[position] = (key, table[position].languages | language.bit)
             }
@@ -43,7 +42,7 @@ enum Language: UInt8, CaseIterable {
     private var bit: UInt16 { 1 << self.rawValue }
 
     /// Frequent words that are rare in English and in source code. A word that is frequent in
-    /// several languages is listed for each.
+    /// several languages is listed for each. None has more than 7 bytes.
     private var commonWords: String {
         switch self {
         case .english: "the and of to with that this from are you"
@@ -66,17 +65,21 @@ enum Language: UInt8, CaseIterable {
 
     /// Returns the languages in `latin` that a text seems to have, besides English.
     static func detect(in text: [UInt8]) -> [Language] {
-        var tokenizer = Tokenizer(Array(text.prefix(Self.sampleBytes)))
-        // For each common word in the text, the languages that have it.
-        var evidence: [UInt16] = []
+        var tokenizer = Tokenizer(text.prefix(Self.sampleBytes))
         let table = Self.commonWordTable
+        // Other words are counted at empty positions, which is faster than leaving them out.
+        var counts = [Int32](repeating: 0, count: table.count)
         while let word = tokenizer.next() {
-            guard word.range.count <= Self.maxCommonWordBytes else { continue }
-            let key = Self.key(of: text.span.extracting(word.range))
-            let languages = table[Self.position(of: key, in: table)].languages
-            if languages != 0 { evidence.append(languages) }
+            counts[Self.position(of: Self.key(of: word.range, in: tokenizer.text), in: table)] += 1
         }
-        func count(_ language: Language) -> Int { evidence.count { $0 & language.bit != 0 } }
+        // For each common word in the text, the languages that have it, and how often it occurs.
+        var evidence: [(languages: UInt16, count: Int)] = []
+        for position in table.indices where table[position].languages != 0 && counts[position] > 0 {
+            evidence.append((table[position].languages, Int(counts[position])))
+        }
+        func count(_ language: Language) -> Int {
+            evidence.reduce(0) { $0 + ($1.languages & language.bit != 0 ? $1.count : 0) }
+        }
         let lead = Self.allCases.map(count).max() ?? 0
         if lead < Self.minEvidence, text.count <= Self.shortTextBytes { return Self.latin }
         var found: [Language] = []
@@ -88,18 +91,18 @@ enum Language: UInt8, CaseIterable {
         {
             found.append(best.language)
             // Otherwise "der" and "den" would make every German text Danish as well.
-            evidence.removeAll { $0 & best.language.bit != 0 }
+            evidence.removeAll { $0.languages & best.language.bit != 0 }
         }
         return found
     }
 
-    /// Returns the bytes of a word, of which there are 1 to `maxCommonWordBytes`, as a number.
-    private static func key(of word: Span<UInt8>) -> UInt64 {
-        var key = UInt64(word[0])
+    /// Returns the first 8 bytes of a word as a number.
+    @inline(__always) private static func key(of word: Range<Int>, in text: borrowing WordBuffer)
+        -> UInt64
+    {
+        let key = text.block(of: word).low
         // A capital may begin a sentence, but on its own it is an initial or a variable.
-        if word.count > 1, key < 0x80 { key |= 0x20 }
-        for offset in 1..<word.count { key = key << 8 | UInt64(word[offset]) }
-        return key
+        return word.count > 1 && key & 0x80 == 0 ? key | 0x20 : key
     }
 
     /// Returns where a key is in the table of common words, or else belongs.

@@ -31,9 +31,23 @@ public enum PlainText {
     /// Returns the scalar that begins at an offset, or `nil` at the end and for invalid UTF-8.
     @inline(__always) static func scalar(at offset: Int, in text: [UInt8]) -> Unicode.Scalar? {
         guard offset < text.count else { return nil }
-        if text[offset] < 0x80 { return Unicode.Scalar(text[offset]) }
-        var (decoder, rest) = (UTF8(), text[offset...].makeIterator())
-        if case .scalarValue(let scalar) = decoder.decode(&rest) { return scalar }
-        return nil
+        let first = text[offset]
+        if first < 0x80 { return Unicode.Scalar(first) }
+        // The standard library's decoder would need a slice, and its reference counting.
+        let width = (~first).leadingZeroBitCount
+        guard width >= 2, width <= 4, offset + width <= text.count else { return nil }
+        var value = UInt32(first & (0x7f >> width))
+        for index in offset + 1..<offset + width {
+            guard UTF8.isContinuation(text[index]) else { return nil }
+            value = value << 6 | UInt32(text[index] & 0x3f)
+        }
+        // This refuses surrogates, numbers beyond Unicode, and overlong forms (RFC 3629 §3).
+        guard let scalar = Unicode.Scalar(value), UTF8.width(scalar) == width else { return nil }
+        return scalar
+    }
+
+    /// Returns whether a text has a byte. Unlike the loop of `contains`, this one is vectorized.
+    static func has(_ byte: UInt8, in text: [UInt8]) -> Bool {
+        text.reduce(UInt8.max) { min($0, $1 ^ byte) } == 0
     }
 }

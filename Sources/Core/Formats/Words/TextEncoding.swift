@@ -112,6 +112,8 @@ public struct TextEncoding: Sendable, Equatable {
     private static func decodeUTF8(
         _ bytes: [UInt8], isComplete: Bool
     ) -> (text: [UInt8], errors: Int) {
+        // Without an early exit, this loop is vectorized.
+        guard bytes.reduce(0, |) >= 0x80 else { return (bytes, 0) }
         var (text, start, offset, errors) = ([UInt8](), 0, 0, 0)
         while true {
             while let scalar = PlainText.scalar(at: offset, in: bytes) {

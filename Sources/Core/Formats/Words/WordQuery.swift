@@ -57,7 +57,7 @@ public struct WordQuery: Sendable {
     }
 
     private mutating func add(_ phrase: [UInt8], isQuoted: Bool) {
-        var tokenizer = Tokenizer(phrase, languages: Language.latin)
+        var tokenizer = Tokenizer(phrase[...], languages: Language.latin)
         let first = self.offsets.count
         var (next, ideograph) = (tokenizer.next(), [UInt8]?.none)
         while self.offsets.count < Self.maxWords, let word = next {
@@ -130,7 +130,7 @@ public struct WordQuery: Sendable {
     /// Returns the matches that a snippet may show, in order, or none if a phrase is missing.
     private func firstMatches(in text: [UInt8]) -> [Range<Int>] {
         guard self.lastWords != 0 else { return [] }
-        var tokenizer = Tokenizer(text, languages: Language.detect(in: text))
+        var tokenizer = Tokenizer(text[...], languages: Language.detect(in: text))
         var (missing, matches, end) = (self.lastWords, [Range<Int>](), text.count)
         // The words up to which a phrase matches the text so far.
         var state: UInt128 = 0

@@ -20,7 +20,7 @@ public enum Words {
     /// Returns the distinct terms of UTF-8 in order of appearance. A character of a script without
     /// spaces is a term, alone and with the one before it.
     public static func terms(in text: [UInt8], using stems: inout StemCache) -> TermList {
-        var tokenizer = Tokenizer(text, languages: Language.detect(in: text))
+        var tokenizer = Tokenizer(text[...], languages: Language.detect(in: text))
         swap(&tokenizer.stemmers.cache, &stems)
         let terms = Self.terms(from: &tokenizer, sizeBytes: text.count)
         swap(&tokenizer.stemmers.cache, &stems)
@@ -30,22 +30,19 @@ public enum Words {
     /// Returns the terms that are in the filters that release 0.2.0 has stored: only English stems,
     /// and Thai undivided.
     public static func basicTerms(in text: [UInt8]) -> [[UInt8]] {
-        var tokenizer = Tokenizer(text, isBasic: true)
+        var tokenizer = Tokenizer(text[...], isBasic: true)
         return Self.terms(from: &tokenizer, sizeBytes: text.count).map { Array($0) }
     }
 
     /// Returns terms of which a text has at least one if it has the word in any form, or with
     /// `asPrefix`, a word that begins with it.
     static func alternatives(for forms: Tokenizer.Forms, asPrefix: Bool) -> [[UInt8]] {
-        var terms = TermSet(expectedCount: forms.stems.count)
-        let (term, folded) = (forms.term, forms.folded)
-        terms.insert(term.span)
-        for stem in forms.stems { terms.insert(stem.bytes.span) }
+        let folded = forms.folded
+        var terms = [forms.term] + forms.stems.map(\.bytes)
         let sizes = asPrefix ? Self.prefixSizes(of: folded.span) : 0
-        if sizes != 0 {
-            terms.insert(folded.span.extracting(first: 63 - sizes.leadingZeroBitCount))
-        }
-        return terms.terms.map { Array($0) }
+        if sizes != 0 { terms.append(folded.prefix(63 - sizes.leadingZeroBitCount)) }
+        var seen: Set<ArraySlice<UInt8>> = []
+        return terms.filter { seen.insert($0).inserted }.map { Array($0) }
     }
 
     /// Returns whether a folded word finds the words that begin with it. One with digits doesn't:
@@ -72,7 +69,7 @@ public enum Words {
         var terms = TermSet(
             expectedCount: min(sizeBytes / Self.bytesPerTerm, Self.maxExpectedTerms))
         // While `followsIdeograph`, `pair` is the term of the previous word.
-        var (pair, followsIdeograph) = ([UInt8](), false)
+        var (pair, followsIdeograph) = (WordBuffer(), false)
         while let word = tokenizer.next() {
             let (indices, isRepeated) = tokenizer.listForms(of: word)
             if !isRepeated {
@@ -81,9 +78,10 @@ public enum Words {
             }
             if word.isIdeograph {
                 let term = tokenizer.list.forms[indices.lowerBound + 1].range
-                pair += tokenizer.list.bytes[term]
-                if followsIdeograph { terms.insert(pair.span) }
-                pair.removeFirst(pair.count - term.count)
+                pair.append(term, of: tokenizer.list.bytes)
+                if followsIdeograph { terms.insert(0..<pair.count, of: pair) }
+                pair.removeAll()
+                pair.append(term, of: tokenizer.list.bytes)
             }
             followsIdeograph = word.isIdeograph
         }
@@ -95,20 +93,23 @@ public enum Words {
         formsAt indices: Range<Int>, in list: borrowing FormList, isBasic: Bool,
         into terms: inout TermSet
     ) {
-        let bytes = list.bytes.span
         let folded = list.forms[indices.lowerBound].range
         // A bit for the size of each beginning that is inserted. Most of a word's terms coincide,
         // and this spares looking them up.
         var inserted: UInt64 = 0
-        for index in (isBasic ? indices.prefix(2) : indices).dropFirst() {
+        for index in indices.lowerBound
+            + 1..<(isBasic ? indices.lowerBound + 2 : indices.upperBound)
+        {
             let stem = list.forms[index].range
             let bit: UInt64 = stem.lowerBound == folded.lowerBound ? 1 << stem.count : 0
-            if inserted & bit == 0 { terms.insert(bytes.extracting(stem)) }
+            if inserted & bit == 0 { terms.insert(stem, of: list.bytes) }
             inserted |= bit
         }
-        var sizes = isBasic ? 0 : Self.prefixSizes(of: bytes.extracting(folded)) & ~inserted
+        guard !isBasic else { return }
+        var sizes = Self.prefixSizes(of: list.bytes.padded.span.extracting(folded)) & ~inserted
         while sizes != 0 {
-            terms.insert(bytes.extracting(folded.prefix(sizes.trailingZeroBitCount)))
+            let end = folded.lowerBound + sizes.trailingZeroBitCount
+            terms.insert(folded.lowerBound..<end, of: list.bytes)
             sizes &= sizes - 1
         }
     }

@@ -165,6 +165,16 @@ struct WordsTests {
         }
     }
 
+    @Test func `only the shortest form of a scalar is valid`() {
+        let valid = Array("\u{7f}\u{80}\u{7ff}\u{800}\u{d7ff}\u{ffff}\u{10000}\u{10ffff}".utf8)
+        #expect(PlainText.repairing(valid) == valid)
+        let invalid: [[UInt8]] = [
+            [0x80], [0xc3], [0xc1, 0xbf], [0xe0, 0x9f, 0xbf], [0xed, 0xa0, 0x80], [0xe8, 0xaa],
+            [0xf0, 0x8f, 0xbf, 0xbf], [0xf4, 0x90, 0x80, 0x80], [0xf8, 0x88, 0x80, 0x80, 0x80],
+        ]
+        for bytes in invalid { #expect(PlainText.repairing(bytes) == bytes.map { _ in 0x20 }) }
+    }
+
     @Test(arguments: [1, 500, 40_000] as [UInt64])
     func `a filter passes all of its tokens and few others`(count: UInt64) {
         let tokens = Array(0..<count)
