@@ -36,6 +36,7 @@ struct CopyJob: Sendable {
         var othersInDoubt = 0
         /// The item at which it has failed, if that is below its source.
         var failedName: ItemName?
+        var isFolder = false
     }
 
     /// Why a part has failed.
@@ -247,7 +248,7 @@ struct CopyJob: Sendable {
                 }
                 let progress = Progress(
                     created: end.created, isCopied: inDoubt[index], othersInDoubt: others,
-                    failedName: end.failedName)
+                    failedName: end.failedName, isFolder: first.item.isFolder)
                 return .failure(await self.fail(job, with: error, after: progress))
             }
         }
@@ -279,6 +280,11 @@ struct CopyJob: Sendable {
         } else if progress.created != nil || self.record.isResumed {
             let rest = await self.rollBack(job, created: progress.created)
             text += ". \(rest)"
+        } else if progress.isFolder, !(error is DriveRefusal),
+            await self.failedCopy(job, created: nil).isEmptyFolder()
+        {
+            // The folder was created, but the response was lost, or its properties weren't set.
+            text += ". \(await self.rollBack(job, created: nil))"
         }
         return Failure(error: error, text: text)
     }
@@ -295,16 +301,22 @@ struct CopyJob: Sendable {
 
     /// Removes a partial copy. Returns a sentence for the user about what is left.
     private func rollBack(_ job: DriveJob, created: ItemNumber?) async -> String {
-        // Only marks can stand in for a credential that has ended.
-        let copy = FailedCopy(
-            job: job, created: created, isResumed: self.record.isResumed,
-            drives: job.isMarked ? self.drives.asSystem : self.drives, user: self.live)
+        let copy = self.failedCopy(job, created: created)
         // The record doesn't say what a selected item was like when the previous edge copied it.
-        if self.record.isResumed, job.selectedCount > 0 { return copy.remainder }
+        if self.record.isResumed, job.selectedCount > 0, await !copy.isEmptyFolder() {
+            return copy.remainder
+        }
         do {
             // If another edge has taken over the job, it needs the partial copy.
             guard try await self.record.write() else { return copy.remainder }
             return try await copy.remove()
         } catch { return copy.remainder }
+    }
+
+    private func failedCopy(_ job: DriveJob, created: ItemNumber?) -> FailedCopy {
+        // Only marks can stand in for a credential that has ended.
+        FailedCopy(
+            job: job, created: created, isResumed: self.record.isResumed,
+            drives: job.isMarked ? self.drives.asSystem : self.drives, user: self.live)
     }
 }

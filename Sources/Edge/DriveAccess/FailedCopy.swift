@@ -34,6 +34,16 @@ struct FailedCopy {
         "A partial copy may remain at \(self.job.name) in the drive \(self.job.target.drive)"
     }
 
+    /// Returns whether the copy is known to be a folder that the job has made, with nothing in it.
+    func isEmptyFolder() async -> Bool {
+        guard self.job.isMarked else { return false }
+        let place = ItemPath(from: self.job.target.number, [self.job.name])
+        do {
+            let copy = try await self.drive(self.job.target.drive).find(place).item
+            return copy.job?.id == self.job.id && copy.sums?.isEmpty == true
+        } catch { return false }
+    }
+
     /// Removes the copy as far as that is safe. Returns a sentence about what became of it.
     func remove() async throws -> String {
         let source = try await self.drive(self.job.source.drive)
