@@ -7,7 +7,7 @@ struct Stemmers: ~Copyable {
     private static let names = Language.allCases.map { "\($0)" }
     /// The last one or two bytes of every suffix and exception in Snowball's English algorithm.
     /// For each last byte, there is a bit for the low 5 bits of each byte that may precede it.
-    private static let englishEndings: [UInt32] = {
+    private static let englishSuffixes: [UInt32] = {
         var table = [UInt32](repeating: 0, count: 256)
         for last in "eisy".utf8 { table[Int(last)] = .max }
         for ending in ["al", "ed", "er", "ic", "ll", "ng", "nt", "on", "or", "sm", "ul"] {
@@ -19,7 +19,7 @@ struct Stemmers: ~Copyable {
 
     private var stemmers = [OpaquePointer?](repeating: nil, count: Language.allCases.count)
     /// A copy, because each use of a static property calls the runtime.
-    private let englishEndings = Self.englishEndings
+    private let englishSuffixes = Self.englishSuffixes
     var cache = StemCache()
 
     deinit {
@@ -67,7 +67,7 @@ struct Stemmers: ~Copyable {
     private func hasEnglishEnding(_ word: Range<Int>, in bytes: borrowing WordBuffer) -> Bool {
         guard word.count >= 2 else { return false }
         let ending = bytes.number(at: word.upperBound - 2)
-        let preceding = self.englishEndings[Int(ending >> 8 & 0xff)]
+        let preceding = self.englishSuffixes[Int(ending >> 8 & 0xff)]
         return preceding &>> UInt32(ending & 31) & 1 == 1
     }
 

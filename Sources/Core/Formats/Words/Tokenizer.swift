@@ -70,7 +70,7 @@ struct Tokenizer: ~Copyable {
     /// The words in `list`, as they are spelled. Most words repeat, and each is folded and stemmed
     /// only once.
     private var words = TermSet(expectedCount: 0)
-    /// For each of `words`, the index in `list` after its last form.
+    /// The index in `list` after the last form of each of `words`.
     private var formEnds: [UInt32] = []
 
     /// - Parameters:
