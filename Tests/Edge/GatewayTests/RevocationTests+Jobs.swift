@@ -109,6 +109,8 @@ extension RevocationTests {
             try await ben.wait(.milliseconds(200))
             try await ada.call("DELETE", "/v1/files/\(gone)")
             try await ada.call("DELETE", "/v1/trash/\(gone)")
+            // A read may go on for a second after its permission has ended (P2).
+            try await ben.wait(.milliseconds(1_200))
             ContentCalls.slowDownDisks(testbed, to: .microseconds(20))
             try await ben.eventually {
                 try await ben.get("jobs/\(id)").string("status") != "running"
