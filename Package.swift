@@ -255,7 +255,7 @@ let package = Package(
         .target(
             name: "WebDAV",
             dependencies: [
-                "Catalog", "DriveAccess", "Formats", "Gateway", "HTTPSyntax",
+                "CachePolicy", "Catalog", "DriveAccess", "Formats", "Gateway", "HTTPSyntax",
                 "HTTPTransport", "IORuntime", "ObjectAccess", "Primitives", "SyncPlan",
             ], path: "Sources/Edge/WebDAV"),
         .target(

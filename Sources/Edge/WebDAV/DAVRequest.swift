@@ -17,6 +17,7 @@ package struct DAVRequest: DriveRequest {
     package let drives: DriveAccess
     package let mounts: Mounts
     package let directory: UserDirectory
+    private let selections: SelectionCache
     package let signedIn: SessionUser
     /// The identity that drives check permissions against.
     package let subject: Subject
@@ -25,13 +26,14 @@ package struct DAVRequest: DriveRequest {
 
     init(
         _ exchange: APIExchange, _ user: Authorized<SessionUser>, _ mounts: Mounts,
-        _ directory: UserDirectory
+        _ directory: UserDirectory, _ selections: SelectionCache
     ) {
         let signedIn = user.holder
         self.exchange = exchange
         self.drives = user.drives
         self.mounts = mounts.under(user.drives)
         self.directory = directory
+        self.selections = selections
         self.signedIn = signedIn
         var subject = signedIn.subject(at: exchange.clientAddress)
         let tokens = exchange.head.ifText.flatMap(IfHeader.init)?.tokens ?? []
@@ -178,7 +180,18 @@ package struct DAVRequest: DriveRequest {
     ///
     /// - Throws: Status 400 if it is malformed or too large.
     package func document() async throws -> XMLElement? {
+        try await self.document(in: self.body())
+    }
+
+    /// Reads the body of a PROPFIND, and throws as `document` and `PropertySelection` do.
+    package func selection() async throws -> PropertySelection {
         let bytes = try await self.body()
+        return try await self.selections.selection(for: bytes) {
+            try PropertySelection(try await self.document(in: bytes))
+        }
+    }
+
+    private func document(in bytes: [UInt8]) async throws -> XMLElement? {
         guard !bytes.isEmpty else { return nil }
         try await self.exchange.memory.reserve(
             forDocumentOf: bytes.count, growth: RequestMemory.xmlGrowth)

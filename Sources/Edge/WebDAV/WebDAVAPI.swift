@@ -19,6 +19,7 @@ import Primitives
 package struct WebDAVAPI: EdgeAPI {
     package let gateway: Gateway
     private let mounts: Mounts
+    private let selections = SelectionCache()
     package var users: UserAuthenticator { self.gateway.users }
 
     private static let prefix = Array(DAVPath.drivesPrefix.utf8)
@@ -76,7 +77,7 @@ package struct WebDAVAPI: EdgeAPI {
             } else {
                 user = try await self.gateway.authorizeSession(of: exchange)
             }
-            return DAVRequest(exchange, user, self.mounts, self.users.directory)
+            return DAVRequest(exchange, user, self.mounts, self.users.directory, self.selections)
         } catch let denial as Denial {
             throw DAVProblem(DAVProblem.notSignedIn.refusal.because(denial))
         }

@@ -62,7 +62,7 @@ struct TrashCollection {
     // MARK: Listing
 
     private func list() async throws {
-        let wanted = try PropertySelection(try await self.request.document())
+        let wanted = try await self.request.selection()
         var response = MultiStatus()
         let top = self.base + "/trash/"
         wanted.describe([.resourceType(isFolder: true)], at: top, in: &response)
@@ -110,7 +110,7 @@ struct TrashCollection {
 
     /// Lists the contents of a deleted folder.
     private func listFolder(_ names: [String]) async throws {
-        let wanted = try PropertySelection(try await self.request.document())
+        let wanted = try await self.request.selection()
         let item = try await self.item(names[1])
         let path = try Self.path(names, from: item)
         let href = self.base + DAVPath.escaped(names)

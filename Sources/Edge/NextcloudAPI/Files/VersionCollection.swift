@@ -79,7 +79,7 @@ struct VersionCollection {
     }
 
     private func list(_ item: DriveItem, as name: String) async throws {
-        let wanted = try PropertySelection(try await self.request.document())
+        let wanted = try await self.request.selection()
         let fileName = try await self.request.drive(item.drive).find(ItemPath(from: item.number))
             .item.name
         var response = MultiStatus()

@@ -18,8 +18,7 @@ enum PropertyMethods {
     static func find(_ request: DAVRequest, _ path: DAVPath) async throws {
         let depth = try request.depth(default: .infinity)
         let quirks = ClientQuirks(request.head)
-        let wanted = try PropertySelection(try await request.document()).without(
-            quirks.unreadableProperty)
+        let wanted = try await request.selection().without(quirks.unreadableProperty)
         // The depth is ignored for a file (RFC 4918 §10.2).
         if depth == .infinity, try await self.isFolder(path, request) {
             throw DAVProblem(
