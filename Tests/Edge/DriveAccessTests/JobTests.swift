@@ -320,6 +320,26 @@ import Testing
         }
     }
 
+    @Test(.ci) func `a resumed selection that fails leaves no empty folders`() throws {
+        try Self.runWithChunkDisks { ada, ben in
+            try await ada.createTeam((ben, "editor"))
+            for name in ["a", "b", "c"] {
+                try await ben.expect(
+                    201, "PUT content/crew/all/\(name)/x?parents=true", body: bytes(100_000))
+            }
+            ben.testbed.slowDownChunkDisks(to: Self.slow)
+            let job = try await Self.select(
+                ["a", "b", "c"], in: "crew/all", "move", into: "ben", ben.at(2))
+            while try await ben.get("files?path=ben").value("folders") != 3 {}
+            ben.testbed[2].crash()
+            ben.testbed.slowDownChunkDisks(to: Self.fast)
+            try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
+            try await Self.end(of: job, ben).has(["status": "failed"])
+            try await expectEqual(ben.names(in: "ben:1"), [])
+            try await ben.get("files?path=crew/all").has(["files": 3])
+        }
+    }
+
     @Test func `moving files to a team blocks no write, and evicts no original`() throws {
         try APIClient.run { ada, ben in
             try await ada.createTeam((ben, "editor"))

@@ -156,7 +156,7 @@ def test_a_recipient_never_reads_new_content_before_its_verdict(cluster, user):
             assert status_of(client, target) == status
 
 
-def test_no_protocol_reads_a_finding_until_it_is_released(cluster, user, admin):
+def test_no_protocol_reads_a_finding_until_it_is_released(cluster, user, admin, tmp_path):
     link, path, visitor = link_to_docs(user), f"{user.name}/docs/a.txt", Client(cluster)
     file = put(user, "docs/a.txt", MARKER)
     assert verdict_of(user, "docs/a.txt")["verdict"] == "infected"
@@ -167,6 +167,8 @@ def test_no_protocol_reads_a_finding_until_it_is_released(cluster, user, admin):
     for edge in range(len(cluster.edges)):
         for client, target in reads:
             wait_for(f"{target} is refused", lambda: status_of(client.at(edge), target) == 403)
+    listing = shell_of(user, tmp_path).run("ls", "-l", "docs")
+    assert "a.txt  (blocked by virus scanning)" in listing and listing.count("blocked") == 1
     source = {"Bucket": user.name, "Key": "docs/a.txt"}
     part = {"Bucket": user.name, "Key": "parts"}
     part |= {"UploadId": s3.create_multipart_upload(**part)["UploadId"], "PartNumber": 1}
