@@ -52,9 +52,11 @@ struct FailedCopy {
         // The previous edge may have deleted some originals. See `SkippedFiles.deleteOthers`.
         guard source.isPresent, isUnchanged || !self.isResumed else { return self.remainder }
         let target = self.job.target
+        // Other items of a selection may have been moved.
+        let of = self.job.selectedCount > 0 ? " of “\(self.job.name)”" : ""
+        let inPlace = "originals\(of) are still in place"
         let inTrash =
-            "The originals are still in place, and the partial copy is in the trash of the drive "
-            + target.drive.text
+            "The \(inPlace), and the partial copy is in the trash of the drive \(target.drive)"
         guard self.job.isMarked else {
             // Nothing shows which items are the job's, so the user may only delete as they could.
             guard let created else { return self.remainder }
@@ -70,7 +72,7 @@ struct FailedCopy {
             ?? ItemPath(from: target.number, [self.job.name])
         if try await self.remove(top, purging: isUnchanged) {
             return isUnchanged
-                ? "The partial copy was removed, and the originals are still in place" : inTrash
+                ? "The partial copy was removed, and the \(inPlace)" : inTrash
         }
         let copy = try await self.drive(target.drive).find(top).item
         var folders = copy.isFolder && copy.job?.id == self.job.id ? [copy.number] : []
@@ -83,7 +85,7 @@ struct FailedCopy {
                 if !isGone, child.isFolder { folders.append(child.number) }
             }
         }
-        return "The originals are still in place. What was changed in the partial copy remains in "
+        return "The \(inPlace). What was changed in the partial copy remains in "
             + "the drive \(target.drive)"
     }
 

@@ -334,7 +334,8 @@ import Testing
             ben.testbed[2].crash()
             ben.testbed.slowDownChunkDisks(to: Self.fast)
             try await ada.expect(204, "PATCH users/ben", ["quota_bytes": 1_000])
-            try await Self.end(of: job, ben).has(["status": "failed"])
+            let detail = try await Self.end(of: job, ben).has(["status": "failed"]).string("detail")
+            expectTrue(detail.hasSuffix("the originals of “a” are still in place"), detail)
             try await expectEqual(ben.names(in: "ben:1"), [])
             try await ben.get("files?path=crew/all").has(["files": 3])
         }
