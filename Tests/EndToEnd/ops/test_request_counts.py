@@ -20,7 +20,7 @@ from file_workloads import LISTED_BYTES, checked  # noqa: E402
 
 # The most mallocs and sleeps for one operation of a release build. Lower a bound when its count falls.
 BOUNDS = {
-    "upload 9 KB, 16 at a time": {"mallocs": 650, "sleeps": 13},
+    "upload 9 KB, 16 at a time": {"mallocs": 530, "sleeps": 13},
     "upload 9 KB, alone": {"sleeps": 25},
     # The node is faster than its client, so it may wait for each request.
     "repeated download of 9 KB, 16 at a time": {"mallocs": 20, "sleeps": 1.2},
